@@ -1,4 +1,4 @@
-/** `proxwarden demo`: plays a whole failover in a temporary lab. */
+/** `proxwarden demo`: runs a complete failover in a temporary lab. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -16,10 +16,13 @@ import { formatDuration } from '../../util/units.ts';
 
 /** How much faster than a real cluster the lab runs here: corosync's 8 s become 2 s, a boot 3 s. */
 const SPEED = 4;
-/** A dead node is silent for some seconds, and runs that are more than three intervals apart would not count as consecutive. */
+/**
+ * A request to a failed node takes several seconds, and runs more than three intervals apart would not count as
+ * consecutive.
+ */
 const INTERVAL_SECONDS = 4;
 
-/** `root` is the folder of the package, which holds the example inventory. */
+/** `root` is the package directory, which contains the example inventory. */
 export async function runDemo(invocation: Invocation, commands: Commands, root: string): Promise<ExitCode> {
   const folder = mkdtempSync(join(tmpdir(), 'proxwarden-demo-'));
   const dir = join(folder, 'inventory');
@@ -132,7 +135,7 @@ async function waitUntil({ runtime, signal }: Invocation, done: () => boolean): 
   }
 }
 
-/** Starts the lab at the first base whose ports are all free; its ports lie below those that the system hands out. */
+/** Starts the lab at the first base whose ports are all free. The ports are below the system's ephemeral range. */
 export async function startLab(dir: string, root: string, { runtime }: Invocation): Promise<RunningLab> {
   const { labUp } = await import('../control/control.ts');
   const first = Number.parseInt(runtime.randomHex(2), 16);
@@ -147,7 +150,7 @@ export async function startLab(dir: string, root: string, { runtime }: Invocatio
     try {
       return await labUp({ dir, speed: SPEED, portBase });
     } catch (error) {
-      // Another program has one of these ports.
+      // Another program is using one of these ports.
       if (!(error instanceof FailedError) || attempt >= 20) throw error;
     }
   }

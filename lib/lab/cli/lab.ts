@@ -1,4 +1,4 @@
-/** `proxwarden lab`: starts the simulated cluster, and controls one that runs. */
+/** `proxwarden lab`: starts the simulated cluster, or controls a running one. */
 import { spawn } from 'node:child_process';
 import { openSync, readFileSync } from 'node:fs';
 import path, { join } from 'node:path';
@@ -34,7 +34,7 @@ interface LabArgs extends CommonArgs {
   readonly pve: 8 | 9;
 }
 
-/** `root` is the folder of the package, which holds the example inventory. */
+/** `root` is the package directory, which contains the example inventory. */
 export async function runLab(args: LabArgs, invocation: Invocation, root: string): Promise<ExitCode> {
   const { io, runtime, signal } = invocation;
   const dir = labOf(

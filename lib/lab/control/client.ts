@@ -1,4 +1,4 @@
-/** Talks to a running lab, which it finds by the run file in the inventory folder. */
+/** The client of a running lab, which it locates through the run file in the inventory directory. */
 import { resolve } from 'node:path';
 import type * as z from 'zod';
 import { systemClock, withDeadline, type Clock } from '../../util/clock.ts';
@@ -10,15 +10,15 @@ const TIMEOUT_MS = 15_000;
 
 export interface LabClient {
   status(): Promise<LabReport>;
-  /** Does something to a node, a storage or a container, and returns a sentence about it. */
+  /** Applies an action to a node, storage or guest, and returns a message that describes the result. */
   perform(verb: LabVerb, name: string): Promise<string>;
-  /** Ends the lab. Resolves when its ports are free and its run file is gone. */
+  /** Stops the lab. Resolves when its ports are free and its run file is removed. */
   down(): Promise<string>;
 }
 
 /**
- * Returns a client for the lab that runs for the inventory folder `dir`. Throws InputError if none is running. The client's
- * calls throw InputError for a name that the lab doesn't have, and FailedError if the lab doesn't answer as it should.
+ * Returns a client for the lab running in the inventory directory `dir`. Throws InputError if none is running. The
+ * client's calls throw InputError for an unknown name, and FailedError if the lab does not respond as expected.
  */
 export async function connectLab(
   dir: string,

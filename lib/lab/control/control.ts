@@ -1,4 +1,4 @@
-/** Starts the example lab with everything around it. client.ts then talks to it. */
+/** Starts the example lab with its servers and control endpoint, to which client.ts connects. */
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
@@ -39,15 +39,15 @@ const PROBLEMS_KEPT = 20;
 const MOST_START_SECONDS = 600;
 
 export interface LabUpOptions {
-  /** The inventory folder. The lab's own files go to `.lab` in it. */
+  /** The inventory directory. The lab stores its files in the `.lab` subdirectory. */
   readonly dir: string;
   /** The lab divides all its durations by this. */
   readonly speed: number;
-  /** All fixed ports follow from this one, see `examplePorts`. */
+  /** All fixed ports are derived from this one; see `examplePorts`. */
   readonly portBase: number;
-  /** Default: the usual shape. */
+  /** Default: `DEFAULT_TOPOLOGY`. */
   readonly shape?: Topology;
-  /** The simulated version of Proxmox VE. Default: the lab's. */
+  /** The simulated version of Proxmox VE. Default: `DEFAULT_PVE`. */
   readonly pve?: 8 | 9;
   /** How long a container takes to start. Default: as on an idle node. */
   readonly startSeconds?: number | undefined;
@@ -59,11 +59,11 @@ export interface LabUpOptions {
 export interface RunningLab {
   readonly lab: LabControl;
   readonly dir: string;
-  /** Ports by what listens there: `pve1`, `plugs`, `nas`, `dns`, … */
+  /** Ports by listener name: `pve1`, `plugs`, `nas`, `dns`, … */
   readonly ports: Readonly<Record<string, number>>;
   /** Resolves when all sockets match the lab's state. */
   settled(): Promise<void>;
-  /** Resolves when the lab is down, whoever ended it. */
+  /** Resolves when the lab has stopped, for any reason. */
   readonly closed: Promise<void>;
   /** Closes all sockets and removes the run file. May be called more than once. */
   close(): Promise<void>;
@@ -71,8 +71,8 @@ export interface RunningLab {
 
 /**
  * Starts the example world with all its sockets in this process, and writes the run file, the API token and the CA to
- * `<dir>/.lab`. Throws LockedError if a lab is already running there, InputError for an unusable folder, speed or port base,
- * and FailedError if a port is taken.
+ * `<dir>/.lab`. Throws LockedError if a lab is already running there, InputError for an invalid directory, speed or
+ * port base, and FailedError if a port is in use.
  */
 export async function labUp(options: LabUpOptions): Promise<RunningLab> {
   const dir = resolve(options.dir);
@@ -87,7 +87,7 @@ export async function labUp(options: LabUpOptions): Promise<RunningLab> {
   const ports = { ...api, ...others };
   const folder = await createLabDirectory(dir);
   await refuseSecondLab(dir);
-  // The world begins anew, so the remembered state of the last one is useless, and so is a token that `init` made there.
+  // The world starts fresh, so the previous lab's stored state is invalid, as is any token that `init` created there.
   await rm(join(folder, 'state'), { recursive: true, force: true });
   await rm(practiceDirectory(dir), { recursive: true, force: true });
   createDirectory(labDirectory(practiceDirectory(dir)), 0o700);
@@ -121,7 +121,7 @@ export async function labUp(options: LabUpOptions): Promise<RunningLab> {
   });
   const parts: { close(): Promise<void> }[] = [];
   let ending: Promise<void> | null = null;
-  /** Ends everything except the control endpoint, which still has to answer `down`. */
+  /** Stops everything except the control endpoint, which still has to respond to `down`. */
   const end = (): Promise<void> => (ending ??= endAll());
   async function endAll(): Promise<void> {
     lab.close();
@@ -142,7 +142,7 @@ export async function labUp(options: LabUpOptions): Promise<RunningLab> {
   try {
     const nodes = [
       ...Object.entries(api).map(([name, port]) => ({ name, port })),
-      // The addresses at which `init` looks for the nodes.
+      // The addresses at which `init` contacts the nodes.
       ...Object.keys(api).flatMap((name, index) => {
         const host = nodeAddress(portBase, index);
         return host === null ? [] : [{ name, host, port: 8006 }];

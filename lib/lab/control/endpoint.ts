@@ -1,4 +1,4 @@
-/** The HTTP endpoint on loopback, protected by a random token, through which the `lab` command talks to a running lab. */
+/** The token-protected HTTP endpoint on loopback through which the `lab` command controls a running lab. */
 import { timingSafeEqual } from 'node:crypto';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { InputError, ProxwardenError, messageOf } from '../../util/errors.ts';
@@ -12,9 +12,9 @@ export interface ControlOptions {
   readonly storages: readonly string[];
   readonly token: string;
   readonly report: () => LabReport;
-  /** Resolves when all sockets match the lab's state. Commands are answered only then. */
+  /** Resolves when all sockets match the lab's state. The response to a command waits for this. */
   readonly settled: () => Promise<void>;
-  /** Ends everything except this endpoint. */
+  /** Stops everything except this endpoint. */
   readonly down: () => Promise<void>;
 }
 
@@ -28,7 +28,7 @@ export interface Control {
   close(): Promise<void>;
 }
 
-/** Starts the endpoint on an ephemeral port. It closes itself after it has answered `down`. */
+/** Starts the endpoint on an ephemeral port. The endpoint closes after responding to `down`. */
 export async function startControl(options: ControlOptions): Promise<Control> {
   const server = createServer((request, response) => {
     answer(options, request, response, () => listener.close()).catch(() => request.socket.destroy());
@@ -62,12 +62,12 @@ async function answer(
 interface Reply {
   readonly status: number;
   readonly body: unknown;
-  /** The endpoint closes after this answer. */
+  /** The endpoint closes after this response. */
   readonly last?: boolean;
 }
 
 function failure(error: unknown): Reply {
-  // JSON leaves out an undefined hint.
+  // JSON omits an undefined hint.
   if (error instanceof ProxwardenError)
     return { status: 400, body: { error: error.message, hint: error.hint } };
   return { status: 500, body: { error: messageOf(error) } };
@@ -108,7 +108,7 @@ function authorised(request: IncomingMessage, token: string): boolean {
   return given.length === wanted.length && timingSafeEqual(given, wanted);
 }
 
-/** Carries out a command and returns a sentence about it. Throws InputError for a name that the lab doesn't have. */
+/** Executes a command and returns a message that describes the result. Throws InputError for an unknown name. */
 async function perform(options: ControlOptions, verb: LabVerb, name: string): Promise<string> {
   const { lab, storages } = options;
   const { nodes, containers, qdevice } = lab.status();
@@ -206,7 +206,7 @@ function unknown(kind: string, names: readonly string[], name: string): InputErr
   });
 }
 
-/** Finds a container by vmid or hostname. If several copies match, the node can be added: `101@pve2`. */
+/** Finds a guest by vmid or hostname. If several copies match, add the node: `101@pve2`. */
 function copyOf(containers: LabStatus['containers'], text: string): LabStatus['containers'][number] {
   const [name = '', node] = text.split('@', 2);
   const [first, ...others] = containers.filter(
@@ -226,7 +226,7 @@ function copyOf(containers: LabStatus['containers'], text: string): LabStatus['c
   });
 }
 
-/** Switches the machine with the third vote on or off. */
+/** Switches the QDevice host on or off. */
 function performOnDevice(lab: LabControl, verb: LabVerb): string {
   const gone = ['kill', 'shutdown', 'cut'].includes(verb);
   if (!gone && !['revive', 'mend', 'mend-network'].includes(verb))

@@ -22,8 +22,8 @@ const NAMES = ['dns', 'db', 'web', 'wiki'] as const;
 type ContainerName = (typeof NAMES)[number];
 
 /**
- * Returns the YAML for a cluster of that shape, or for one stand-alone node of it. The committed inventory/example/home.yaml is
- * the usual one for port base 18000.
+ * Returns the YAML for a cluster with the given topology, or for one of its stand-alone nodes. The committed
+ * inventory/example/home.yaml is the result for the default topology and port base 18000.
  */
 export function exampleInventory(
   portBase: number,
@@ -120,7 +120,7 @@ guests:
 
 function targetsOf(name: ExampleName, shape: Topology, alone: string | undefined): string {
   const place = placeOf(name, shape);
-  // Of two nodes, only home is left after a failover.
+  // In a two-node cluster, the home node is the only remaining target after a failover.
   const isLeft = alone === undefined && nodeNames(shape).length === 2;
   return [...place.targets, ...(isLeft ? [place.home] : [])]
     .map((node) => (alone === undefined ? node : `${node}/${node}`))

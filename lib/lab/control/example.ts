@@ -4,11 +4,11 @@ import { DRILL_POOL, grantsFor, privilegesOf } from '../../model/cluster/roles.t
 import type { ContainerSpec, ServiceSpec, StorageSpec, VmSpec, WorldSpec } from '../spec.ts';
 import { nodeNames, DEFAULT_TOPOLOGY, type Topology } from './topology.ts';
 
-/** The loopback ports of the example. All follow from one base. */
+/** The loopback ports of the example, all derived from one base. */
 export interface ExamplePorts {
   /** By node. */
   readonly api: Readonly<Record<string, number>>;
-  /** A port that always answers, as a NAS would: a canary. */
+  /** A canary: a port that always responds, as a NAS would. */
   readonly nas: number;
   readonly plugs: number;
   /** Both tcp and udp. */
@@ -19,18 +19,21 @@ export interface ExamplePorts {
   readonly homeassistant: number;
 }
 
-/** The token's id. Its secret is generated when the lab starts. The user is not the one that `init` makes, which is to be new. */
+/**
+ * The token's ID. Its secret is generated when the lab starts. The user differs from the one that `init` creates, which
+ * must not exist yet.
+ */
 export const EXAMPLE_TOKEN_ID = 'lab@pve!proxwarden';
-/** The password of root@pam, with which people practise `init`. It opens nothing but the simulation on this machine. */
+/** The password of root@pam, for practicing `init`. It grants access only to the simulation on this machine. */
 export const EXAMPLE_PASSWORD = 'lab-root';
 
 const HOST = '127.0.0.1';
-/** The distance of the first node's API port from the base. */
+/** The offset of the first node's API port from the base. */
 export const FIRST_API = 6;
 const MIB_PER_SECOND = 50;
 const HOUR_SECONDS = 3600;
 
-/** Returns the ports for a base. Throws InputError if the base leaves no room for them. */
+/** Returns the ports for a base. Throws InputError if the base is out of range. */
 export function examplePorts(portBase: number, shape: Topology = DEFAULT_TOPOLOGY): ExamplePorts {
   if (!Number.isInteger(portBase) || portBase < 1024 || portBase > 65_400) {
     throw new InputError(`the lab's port base must be a whole number from 1024 to 65400, not ${portBase}`);
@@ -47,15 +50,17 @@ export function examplePorts(portBase: number, shape: Topology = DEFAULT_TOPOLOG
   };
 }
 
-/** The port of the nodes' sshd in the inventory. Nobody listens there: the lab's own ssh recognises its nodes by it. */
+/**
+ * The nodes' SSH port in the inventory. Nothing listens on it: the lab's ssh program uses it to recognize lab nodes.
+ */
 export function sshPort(portBase: number): number {
   return portBase + 22;
 }
 
 /**
- * The address that a cluster reports for a node or container, for `init` to find. On Linux all of 127/8 is loopback, so each
- * gets its own address there, and no two labs share one; elsewhere they have none. It is never an address of another network,
- * where a client would reach strangers.
+ * The address that the cluster reports for a node or guest, for `init` to discover. On Linux all of 127/8 is loopback,
+ * so each gets a separate address there, unique across labs. On other platforms the result is null. It is never an
+ * address in another network, where a client could reach unrelated hosts.
  */
 function ownAddress(portBase: number, host: number): string | null {
   return process.platform === 'linux' ? `127.${portBase >> 8}.${portBase & 255}.${host}` : null;
@@ -69,7 +74,10 @@ export function backupServerAddress(portBase: number): string | null {
   return ownAddress(portBase, 8);
 }
 
-/** The home of each guest and the nodes it may move to. Nodes that don't exist are left out, and those after them are added. */
+/**
+ * The home node and failover targets of each guest. Nodes that do not exist are omitted, and additional nodes are
+ * appended.
+ */
 const HOMES = {
   dns: { vmid: 101, home: 'pve1', targets: ['pve2', 'pve3'] },
   web: { vmid: 102, home: 'pve1', targets: ['pve3', 'pve2'] },
@@ -79,12 +87,12 @@ const HOMES = {
 } as const;
 export type ExampleName = keyof typeof HOMES;
 
-/** Every stand-alone node numbers its guests from the start, so they share vmids. */
+/** Each stand-alone node assigns vmids independently, so the vmids overlap. */
 const STANDALONE_VMIDS: Partial<Record<ExampleName, number>> = { db: 101, wiki: 102 };
 
 export interface Place {
   readonly vmid: number;
-  /** The end of its address and of its MAC address, which no other guest has. */
+  /** The suffix of the guest's IP and MAC addresses, unique among the guests. */
   readonly host: number;
   readonly home: string;
   readonly targets: readonly string[];
@@ -125,7 +133,10 @@ export function exampleWorld(wanted: Wanted & { readonly alone?: string }): Worl
   const here = (node: string): boolean => alone === undefined || node === alone;
   const http = (port: number): ServiceSpec => ({ kind: 'http', host: HOST, port });
   const tcp = (port: number): ServiceSpec => ({ kind: 'tcp', host: HOST, port });
-  /** Each container's service also answers at the container's own address, unless its port is below 1024, which would need root. */
+  /**
+   * Each container's service also responds at the container's own address, unless its port is below 1024, which would
+   * require root.
+   */
   const all: readonly (readonly [ExampleName, number, readonly ServiceSpec[], own: ServiceSpec])[] = [
     ['dns', 96, [{ kind: 'dns', host: HOST, port: ports.dns }, tcp(ports.dns)], http(8081)],
     ['web', 128, [http(ports.web)], http(8080)],
@@ -180,7 +191,7 @@ export function exampleWorld(wanted: Wanted & { readonly alone?: string }): Worl
         shared: true,
         sizeMiB: 102_400,
         server: backupServerAddress(portBase) ?? HOST,
-        // Stand-alone nodes know nothing of each other, but see the same backups.
+        // Stand-alone nodes are independent, but see the same backups.
         ...(alone === undefined ? {} : { export: id }),
       }),
     ),

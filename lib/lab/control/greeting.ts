@@ -1,4 +1,4 @@
-/** The text for somebody who wants to use a lab that has just started. */
+/** The usage instructions that are printed when a lab starts. */
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -10,7 +10,9 @@ import { describeTopology, isPair, type Topology } from './topology.ts';
 
 type Env = Readonly<Record<string, string | undefined>>;
 
-/** The program's name as the user has to type it. After `npx` or `npm run` there may be no command of that name. */
+/**
+ * The command that the user runs to start the program. Under `npx` or `npm run`, `proxwarden` may not be on the PATH.
+ */
 export function programIn(env: Env): string {
   return /^(exec|run|run-script)$/.test(env['npm_command'] ?? '') ? 'npx proxwarden' : 'proxwarden';
 }
@@ -28,7 +30,7 @@ export function greeting(
     readonly cwd: string;
     readonly env: Env;
     readonly pve?: Major;
-    /** The lab occupies the terminal. */
+    /** The lab runs in the foreground and occupies the terminal. */
     readonly holds?: boolean;
   },
 ): string {
@@ -43,13 +45,13 @@ export function greeting(
     holds
       ? 'it runs here until Ctrl-C ends it; in another terminal, all commands use it after'
       : 'all commands use it after',
-    // The lab's ssh gives root on the nodes.
+    // The lab's ssh program provides root access to the nodes.
     `  export PROXWARDEN_INVENTORY=${quoted(dir)}${isPair(shape) ? ` PATH=${quoted(join(labDirectory(dir), 'bin'))}:"$PATH"` : ''}`,
     'then try',
     ...tries.map(([command, what]) => `  ${programIn(env)} ${command.padEnd(width)}  ${what}`),
     '',
     'to practise the set-up of a cluster of your own, type',
-    // Every command that `init` names then means the same inventory.
+    // This makes every command that `init` suggests use the same inventory.
     `  export PROXWARDEN_INVENTORY=${near(practiceDirectory(dir), cwd)}`,
     `  ${programIn(env)} init`,
     'and have at hand',
@@ -57,19 +59,21 @@ export function greeting(
   ].join('\n');
 }
 
-/** The answers that only the lab knows. Its nodes have no shell in which somebody could look at the certificate. */
+/** The lab-specific answers to the prompts of `init`. Lab nodes have no shell in which to inspect the certificate. */
 function forInit(dir: string, endpoint: string): string[] {
   const { fingerprint256 } = new X509Certificate(readFileSync(join(labDirectory(dir), 'ca.pem')));
   return [
     `  address of a node    ${new URL(endpoint).host}`,
-    // The halves are the same as in the question of `init`.
+    // The fingerprint is split as in the prompt of `init`.
     `  its certificate      ${fingerprint256.slice(0, 48)}`,
     `                       ${fingerprint256.slice(48)}`,
     `  password of root     ${EXAMPLE_PASSWORD}`,
   ];
 }
 
-/** The absolute path for a shell, short enough for a line if it is below the present folder. */
+/**
+ * The absolute path, quoted for a shell. A path below the current directory is shortened with `$PWD` to fit on a line.
+ */
 function near(path: string, cwd: string): string {
   const from = relative(cwd, path);
   return from.startsWith('..') ? quoted(path) : `"$PWD"/${quoted(from)}`;

@@ -1,4 +1,4 @@
-/** The folder of the lab's inventory: an existing one is used as it is, a new one is written like the example. */
+/** The lab's inventory directory: an existing one is used unchanged, a new one is generated from the example. */
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { InputError, messageOf } from '../../util/errors.ts';
@@ -10,7 +10,7 @@ import { topologyFlags, nodeNames, topologyIn, DEFAULT_TOPOLOGY, type Topology }
 const LAB_TOKEN = 'file:.lab/token';
 const PORT_BASE = 18_000;
 
-/** The settings of a lab, as its inventory gives them. */
+/** The settings of a lab, as read from its inventory. */
 export interface LabSettings {
   readonly dir: string;
   readonly portBase: number;
@@ -18,8 +18,8 @@ export interface LabSettings {
 }
 
 /**
- * Writes the example's inventory and hooks into `dir`. `root` is the folder of ProxWarden itself, where the hooks come from.
- * Throws the system's error.
+ * Writes the example's inventory and hooks into `dir`. `root` is the ProxWarden package directory, which contains the
+ * hooks. File system errors propagate.
  */
 export function writeExample({ dir, portBase, shape }: LabSettings, root: string): void {
   createDirectory(dir);
@@ -30,9 +30,10 @@ export function writeExample({ dir, portBase, shape }: LabSettings, root: string
 }
 
 /**
- * Returns the lab for the inventory in `dir`, and creates the inventory as wanted if there is none (null: the usual shape). An
- * inventory of another shape stays as it is, and the wanted one goes beside it, unless the user chose `dir` for this lab
- * (`fixed`). Throws InputError for an inventory that is not the lab's, or that differs from what is wanted.
+ * Returns the lab settings for the inventory in `dir`, creating the requested inventory if there is none (`shape` null:
+ * the default topology). An inventory with another topology is left unchanged and the requested one is created beside
+ * it, unless the user chose `dir` for this lab (`fixed`). Throws InputError if the inventory is not a lab inventory or
+ * differs from the request.
  */
 export function labSettingsFor(
   dir: string,
@@ -53,7 +54,7 @@ export function labSettingsFor(
     }
     return ground;
   }
-  // The lab's files would lie beside a real inventory, and commands would then keep their state there.
+  // Otherwise the lab's files would end up beside a real inventory, and commands would then store their state there.
   const text = texts.find((candidate) => candidate.includes(LAB_TOKEN));
   if (text === undefined)
     throw new InputError(`${dir} is not an inventory for the lab: no file in it uses ${LAB_TOKEN}`, {

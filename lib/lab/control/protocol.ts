@@ -27,9 +27,9 @@ export type LabVerb = (typeof LAB_VERBS)[number];
 const OnOff = z.enum(['on', 'off']);
 const list = <T extends z.ZodType>(entry: T): z.ZodReadonly<z.ZodArray<T>> => z.array(entry).readonly();
 
-/** The answer to `status`: the LabStatus, and facts about the lab's process. Times are epoch ms. */
+/** The response to `status`: the LabStatus, and details of the lab's process. Times are epoch ms. */
 export const LabReport = z.object({
-  /** A third vote that is no node; null: there is none. */
+  /** The state of the QDevice; null: the cluster has none. */
   qdevice: z.enum(['votes', 'away']).nullable(),
   nodes: list(
     z.object({
@@ -71,16 +71,16 @@ export const LabReport = z.object({
   plugs: z.record(z.string(), OnOff).readonly(),
   /** The latest events, oldest first. */
   events: list(z.object({ at: z.number(), text: z.string() })),
-  /** Faults of the lab itself, for example a port that another program has taken. */
+  /** Errors in the lab itself, for example a port that another program is using. */
   problems: list(z.string()),
 });
 export type LabReport = z.infer<typeof LabReport>;
 
-/** The answer to every other command. */
+/** The response to every other command. */
 export const LabDone = z.object({ message: z.string() });
 
-/** The answer to a command that failed. */
+/** The response to a command that failed. */
 export const LabRefusal = z.object({ error: z.string(), hint: z.string().optional() });
 
-/** The request of the lab's `ssh`: the command that a node's shell is to run. */
+/** A request from the lab's `ssh`: the command to run in a node's shell. */
 export const LabSsh = z.object({ command: z.string() });

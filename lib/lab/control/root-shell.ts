@@ -1,15 +1,18 @@
-/** The nodes' end of the lab's ssh: reads the scripts that lib/shell/scripts.ts sends, and prints the same output as a genuine node. */
+/**
+ * The node side of the lab's ssh: parses the scripts that lib/shell/scripts.ts sends, and prints the same output as a
+ * real node.
+ */
 import { systemClock, type Clock } from '../../util/clock.ts';
 import { InputError } from '../../util/errors.ts';
 import type { InGuestProbe, ShellCommand, ShellResult } from '../../model/runtime.ts';
 import { LabUnreachable, type LabControl } from '../types.ts';
 
-/** How long the script watches a pct before it stops waiting for it. */
+/** How long the script waits for pct before it returns without a result. */
 const WATCH_MS = 2_000;
 
 /**
- * Carries out a command that was sent to a shell on a node, and returns its output. Throws InputError for a command that is not
- * one of ProxWarden's, and for a node that can't be reached.
+ * Executes a command sent to a node's shell, and returns its output. Throws InputError if the command is not one of
+ * ProxWarden's or the node is unreachable.
  */
 export async function runBySsh(
   lab: LabControl,
@@ -39,7 +42,7 @@ async function pct(
   clock: Clock,
 ): Promise<ShellResult> {
   const run = lab.pct(node, args);
-  // If the node dies meanwhile, pct dies with it.
+  // If the node fails meanwhile, pct fails with it.
   run.catch(() => undefined);
   const end = await Promise.race([run, clock.sleep(WATCH_MS)]);
   return end === undefined ? { kind: 'begun' } : { kind: 'ended', ...end };
@@ -57,7 +60,7 @@ function printed(result: ShellResult): string {
   }
 }
 
-/** Parses `'sh' '-c' 'SCRIPT' 'proxwarden-KIND' 'NODE' 'ROOT' …`; null: it is another command. */
+/** Parses `'sh' '-c' 'SCRIPT' 'proxwarden-KIND' 'NODE' 'ROOT' …`. Returns null for any other command. */
 export function readOrder(command: string): { readonly node: string; readonly order: ShellCommand } | null {
   const words = [...command.matchAll(/'([^']*(?:'\\''[^']*)*)'(?: |$)/g)].map(([, word = '']) =>
     word.replaceAll("'\\''", "'"),
@@ -92,7 +95,7 @@ function orderOf(kind: string, args: readonly string[]): ShellCommand | null {
     case 'lower-votes':
       return { kind, bootedAt: Number(first) * 1000 };
     case 'ask-copy':
-      // The second argument is the program that asks.
+      // The second argument is the program that performs the check.
       return { kind, vmid, ask: questionOf(args.slice(2)) };
     case 'ask-vm':
       return {

@@ -1,4 +1,7 @@
-/** The lab's folder `<inventory>/.lab`: the run file with the address of the running lab, its token and its certificate. */
+/**
+ * The lab directory `<inventory>/.lab`: the run file with the address of the running lab, its token and its
+ * certificate.
+ */
 import { randomUUID } from 'node:crypto';
 import { chmod, link, mkdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { once } from 'node:events';
@@ -14,27 +17,27 @@ export const RunFile = z.object({
   control: z.string().regex(/^http:\/\/127\.0\.0\.1:\d{1,5}$/),
   /** Bearer token of the control endpoint. */
   token: z.string(),
-  /** Ports by what listens there: `pve1`, `plugs`, … */
+  /** Ports by listener name: `pve1`, `plugs`, … */
   ports: z.record(z.string(), z.number().int()),
   /** Epoch ms. */
   startedAt: z.number(),
 });
 export type RunFile = z.infer<typeof RunFile>;
 
-/** The lab folder of an inventory folder. */
+/** The lab directory of an inventory directory. */
 export function labDirectory(dir: string): string {
   return join(dir, '.lab');
 }
 
 /**
- * The folder for the inventory that a person writes with `init` to practise. It has a lab folder of its own, for its token and
- * state: nothing of a lab gets among those of a real cluster.
+ * The directory for the practice inventory that a user writes with `init`. It has a separate lab directory for its
+ * token and state, so that lab files never mix with those of a real cluster.
  */
 export function practiceDirectory(dir: string): string {
   return join(labDirectory(dir), 'mine');
 }
 
-/** The inventory folder of the lab to which `dir` belongs: a person may have chosen the one to practise in. */
+/** The inventory directory of the lab to which `dir` belongs. `dir` may be the lab's practice directory. */
 export function labOf(dir: string): string {
   const lab = dirname(dirname(dir));
   return practiceDirectory(lab) === dir ? lab : dir;
@@ -44,7 +47,9 @@ function runFilePath(dir: string): string {
   return join(labDirectory(dir), 'run.json');
 }
 
-/** Creates the lab folder, readable only by its owner. Throws InputError if the inventory folder doesn't exist. */
+/**
+ * Creates the lab directory, readable only by its owner. Throws InputError if the inventory directory does not exist.
+ */
 export async function createLabDirectory(dir: string): Promise<string> {
   const folder = labDirectory(dir);
   try {
@@ -55,15 +60,15 @@ export async function createLabDirectory(dir: string): Promise<string> {
       throw new InputError(`the inventory folder ${dir} does not exist`, { cause: error });
     }
     if (codeOf(error) !== 'EEXIST') throw error;
-    // The folder may have been created by hand, or by somebody with another umask.
+    // The directory may have been created manually, or with another umask.
     await chmod(folder, 0o700);
   }
   return folder;
 }
 
 /**
- * Returns the run file of the lab that runs for `dir`, or null if none runs; a file whose process is gone doesn't count. Throws
- * InputError if the file isn't a run file.
+ * Returns the run file of the lab running for `dir`, or null if none is running. A file whose process has exited is
+ * ignored. Throws InputError if the file is not a valid run file.
  */
 export async function readRunFile(dir: string): Promise<RunFile | null> {
   const run = await parseRunFile(dir);
@@ -106,7 +111,8 @@ export async function claimRunFile(dir: string, run: RunFile): Promise<void> {
   await rm(path, { force: true });
   await writeFile(temporary, `${JSON.stringify(run, null, 2)}\n`, { mode: 0o600 });
   try {
-    // Unlike rename, link fails if another process was faster, and the file is complete as soon as it appears.
+    // Unlike rename, link fails if another process created the file first. The file is still complete as soon as it
+    // appears.
     await link(temporary, path);
   } catch (error) {
     if (codeOf(error) === 'EEXIST') throw locked(dir, undefined);
@@ -172,7 +178,7 @@ function alive(pid: number): boolean {
 
 const LISTENS_MS = 3_000;
 
-/** Whether anybody accepts connections at `url`. A suspended process still does. */
+/** Whether anything accepts connections at `url`. A suspended process still does. */
 async function listens(url: string): Promise<boolean> {
   const { hostname, port } = new URL(url);
   let socket: Socket | undefined;
@@ -181,7 +187,7 @@ async function listens(url: string): Promise<boolean> {
     await once(socket, 'connect', { signal: AbortSignal.timeout(LISTENS_MS) });
     return true;
   } catch {
-    // The connection was refused, or the port is impossible: nobody is there.
+    // The connection was refused or the port is invalid, so nothing is listening.
     return false;
   } finally {
     socket?.destroy();

@@ -2,7 +2,7 @@
 import { chmod, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** The program recognises the lab's nodes by their port, and leaves all other connections to the machine's own ssh. */
+/** The program recognizes lab nodes by their port, and passes all other connections to the system's ssh. */
 const program = (port: number): string => `#!/bin/sh
 case " $* " in
   *' -p ${port} '*) ;;
@@ -26,7 +26,7 @@ ask()
 END
 `;
 
-/** Writes the program into the lab's folder. `port`: the port of the nodes' sshd in the inventory. */
+/** Writes the program into the lab directory. `port`: the nodes' SSH port in the inventory. */
 export async function writeSsh(folder: string, port: number): Promise<void> {
   await mkdir(join(folder, 'bin'), { recursive: true, mode: 0o700 });
   const path = join(folder, 'bin', 'ssh');

@@ -1,4 +1,4 @@
-/** The lab's own certificate: created once, kept in the lab folder, and renewed before it expires. */
+/** The lab's self-signed certificate: created once, stored in the lab directory, and renewed before it expires. */
 import { X509Certificate, createPrivateKey } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -9,21 +9,22 @@ const DAY_MS = 86_400_000;
 const VALID_DAYS = 730;
 const RENEW_BEFORE_DAYS = 30;
 
-/** PEM texts. The certificate is its own CA, which `tls: { ca: … }` names. */
+/** In PEM format. The certificate is its own CA, to which `tls: { ca: … }` refers. */
 export interface LabCertificate {
   readonly cert: string;
   readonly key: string;
 }
 
 /**
- * Returns the certificate in `folder` (ca.pem and key.pem). Creates a new one if there is none, if the key doesn't fit, or if
- * it expires within 30 days of `now`. `now` is the wall clock's time even on a virtual clock, since TLS uses no other.
+ * Returns the certificate in `folder` (ca.pem and key.pem). Creates a new one if there is none, if the key does not
+ * match, or if it expires within 30 days of `now`. `now` is wall clock time even on a virtual clock, because TLS uses
+ * the wall clock.
  */
 export async function labCertificate(folder: string, now: number): Promise<LabCertificate> {
   const cached = await readCached(folder);
   if (cached !== null && fits(cached, now)) return cached;
-  // Loaded only here, because it is slow to load and needed once in two years. Imported as `default`, since the bundle doesn't
-  // know the names of a CommonJS package.
+  // Loaded lazily, because it is slow to load and needed once every two years. Imported as `default`, because the
+  // bundle does not know the named exports of a CommonJS package.
   const { generate } = (await import('selfsigned')).default;
   const made = await generate([{ name: 'commonName', value: 'ProxWarden lab' }], {
     keyType: 'ec',
@@ -44,8 +45,8 @@ export async function labCertificate(folder: string, now: number): Promise<LabCe
       },
     ],
   });
-  // The key comes first: a certificate without its key would be thrown away, whereas a key without its certificate only leads
-  // to a new pair.
+  // Write the key first: a certificate without its key would be discarded, whereas a key without its certificate only
+  // causes a new pair to be generated.
   await writeAtomically(join(folder, 'key.pem'), made.private);
   await writeAtomically(join(folder, 'ca.pem'), made.cert);
   return { cert: made.cert, key: made.private };
@@ -72,7 +73,7 @@ function fits({ cert, key }: LabCertificate, now: number): boolean {
       Date.parse(certificate.validTo) > now + RENEW_BEFORE_DAYS * DAY_MS
     );
   } catch {
-    // A file that is no certificate or no key counts as one that doesn't fit: a new pair is created.
+    // An invalid certificate or key counts as a mismatch, so a new pair is created.
     return false;
   }
 }

@@ -1,8 +1,8 @@
-/** Sockets of the lab: binds them, with errors that a person understands, and closes them at once with all connections. */
+/** Binds the lab's sockets with readable error messages, and closes them immediately with all their connections. */
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { FailedError, messageOf } from '../../util/errors.ts';
 
-/** A TCP server (net, http or https) and its connections, so that it can vanish like a machine without power. */
+/** A TCP server (net, http or https) that tracks its connections, so that it can simulate a host losing power. */
 export interface TcpListener {
   /** The actual port, which differs from the requested one only if that was 0. */
   readonly port: number;
@@ -12,7 +12,10 @@ export interface TcpListener {
   readonly close: () => void;
 }
 
-/** Binds `server` to `host:port`. `what` names the server in the error. Throws FailedError if the port is taken or may not be used. */
+/**
+ * Binds `server` to `host:port`. `what` names the server in errors. Throws FailedError if the port is in use or not
+ * permitted.
+ */
 export async function listenTcp(
   server: Server,
   host: string,
@@ -64,8 +67,8 @@ export function bindError(error: unknown, host: string, port: number, what: stri
 }
 
 /**
- * Calls `apply` once per burst of `request()`s, and never twice at the same time, so that opening and closing a port can't
- * overtake each other. `idle()` resolves when there is nothing left to do.
+ * Calls `apply` once per burst of `request()` calls, and never concurrently, so that opening and closing a port cannot
+ * race. `idle()` resolves when no work is pending.
  */
 export function serialised(apply: () => Promise<void>): { request(): void; idle(): Promise<void> } {
   let wanted = false;

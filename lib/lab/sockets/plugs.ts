@@ -1,7 +1,7 @@
 /**
- * The lab's smart plugs, similar to a Shelly: one HTTP listener with a relay per node. `GET /plug/pve1/relay` reads, `GET
- * /plug/pve1/relay?turn=off` switches; both return `{"ison":false}`. The plugs have their own network, so the plug of a dead or
- * cut-off node can still be switched.
+ * The lab's smart plugs, similar to a Shelly: one HTTP listener with a relay per node. `GET /plug/pve1/relay` reads,
+ * `GET /plug/pve1/relay?turn=off` switches; both return `{"ison":false}`. The plugs are on a separate network, so the
+ * plug of a failed or disconnected node can still be switched.
  */
 import { createServer, type IncomingMessage } from 'node:http';
 import { listenTcp } from './listen.ts';

@@ -1,4 +1,4 @@
-/** Real HTTPS sockets in front of the lab: one listener per node, like port 8006 of a genuine node. */
+/** Real HTTPS sockets in front of the lab: one listener per node, like port 8006 of a real node. */
 import { createServer as createHttpServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { createServer as createHttpsServer } from 'node:https';
 import { createServer as createTcpServer, type Socket } from 'node:net';
@@ -6,24 +6,24 @@ import { FailedError, messageOf } from '../../util/errors.ts';
 import { listenTcp, serialised, type TcpListener } from './listen.ts';
 import { LabUnreachable, type LabControl, type LabResponse, type NodeStatus } from '../types.ts';
 
-/** The longest body that a genuine API daemon accepts. */
+/** The largest body that a real API daemon accepts. */
 const BODY_LIMIT_BYTES = 64 * 1024;
 /** The first byte of a TLS handshake record. */
 const TLS_HANDSHAKE = 0x16;
 
 /**
- * `up`: answers. `silent`: accepts connections and never answers. `down`: refuses connections. `dead`: the machine has no
- * power; since every loopback address exists, its connections are accepted and never answered.
+ * `up`: responds. `silent`: accepts connections but never responds. `down`: refuses connections. `dead`: the node has
+ * no power; because every loopback address is reachable, connections are accepted but get no response.
  */
 type Mode = 'up' | 'silent' | 'down' | 'dead';
 
 export interface LabServerOptions {
   readonly lab: LabControl;
-  /** Port 0: an ephemeral one, which stays the same after the node dies and comes back. */
+  /** Port 0 selects an ephemeral port, which stays the same after the node fails and recovers. */
   readonly nodes: readonly { readonly name: string; readonly port: number; readonly host?: string }[];
-  /** PEM texts. */
+  /** In PEM format. */
   readonly tls: { readonly cert: string; readonly key: string };
-  /** Called with a sentence if a port can't be opened again, or if the lab failed to answer. */
+  /** Called with a message if a port cannot be reopened, or if the lab fails to handle a request. */
   readonly onProblem?: (sentence: string) => void;
 }
 
@@ -44,8 +44,9 @@ interface ApiNode {
 }
 
 /**
- * Starts one HTTPS listener per node on loopback. The port of a dead node is silent, then refuses connections from power-on
- * until the API is up; the port of a cut-off node accepts and never answers. Throws FailedError if a port is taken.
+ * Starts one HTTPS listener per node on loopback. The port of a powered-off node does not respond, and then refuses
+ * connections from power-on until the API is up. The port of a disconnected node accepts connections but never
+ * responds. Throws FailedError if a port is in use.
  */
 export async function startLabServer(options: LabServerOptions): Promise<LabServer> {
   const report = options.onProblem ?? (() => undefined);
@@ -55,7 +56,7 @@ export async function startLabServer(options: LabServerOptions): Promise<LabServ
   async function open(node: ApiNode): Promise<void> {
     const https = createHttpsServer({ cert: options.tls.cert, key: options.tls.key }, (request, response) => {
       answer(options.lab, node, request, response, report).catch((error: unknown) => {
-        // The client disconnected while it was sending, so readBody rejects, and nobody is left to answer.
+        // If the client disconnected while sending, readBody rejects and no response is needed.
         if (!request.destroyed) report(`${node.name}: ${messageOf(error)}`);
         request.socket.destroy();
       });
@@ -64,7 +65,7 @@ export async function startLabServer(options: LabServerOptions): Promise<LabServ
     https.on('tlsClientError', (_error, socket) => socket.destroy());
     const plain = createHttpServer(redirect);
     const tcp = createTcpServer((socket) => {
-      // The connection is never closed, since an end would be a sign of life.
+      // Never close the connection, because that would show the client that the node is up.
       if (node.mode === 'silent' || node.mode === 'dead') socket.resume();
       else sortByFirstByte(socket, https, plain);
     });
@@ -77,8 +78,8 @@ export async function startLabServer(options: LabServerOptions): Promise<LabServ
     const status = new Map(options.lab.status().nodes.map((node) => [node.name, modeOf(node)]));
     for (const node of nodes) {
       const mode = status.get(node.name) ?? 'down';
-      // Pending answers of a node that is cut off are never sent, and connections that hung during a cut are closed when the
-      // cut ends.
+      // The pending responses of a disconnected node are never sent. Connections that hung during the outage are closed
+      // when it ends.
       if ((node.mode === 'silent' && mode === 'up') || (node.mode === 'dead') !== (mode === 'dead'))
         node.listener?.dropConnections();
       node.mode = mode;
@@ -109,7 +110,8 @@ export async function startLabServer(options: LabServerOptions): Promise<LabServ
 
   const sync = serialised(apply);
   try {
-    // Even a dead node's port is opened first, to learn an ephemeral port's number, and to report a taken port at the start.
+    // Open the port even for a powered-off node, to learn the ephemeral port number and to report a port conflict at
+    // startup.
     for (const { name, port, host = '127.0.0.1' } of options.nodes) {
       const node: ApiNode = { name, host, port, mode: 'up', listener: null };
       nodes.push(node);
@@ -141,7 +143,7 @@ function modeOf(node: NodeStatus): Mode {
   return node.api ? 'up' : 'down';
 }
 
-/** The port speaks TLS. Plain HTTP on it gets a redirect, as on a genuine node. */
+/** The port serves TLS. Plain HTTP gets a redirect, as on a real node. */
 function sortByFirstByte(
   socket: Socket,
   https: { emit(event: 'connection', socket: Socket): boolean },
@@ -181,12 +183,12 @@ async function answer(
     report(`the lab failed at ${request.method} ${request.url} on ${node.name}: ${messageOf(error)}`);
     return send(response, { status: 500, statusText: messageOf(error), headers: {}, body: '' });
   }
-  // The node was cut off while it worked, so the answer is lost.
+  // The node was disconnected while handling the request, so the response is lost.
   if (node.mode === 'silent') return;
   send(response, reply);
 }
 
-/** The headers of every answer of the genuine daemon. Headers that the lab sets take precedence. */
+/** The headers of every response from the real daemon. Headers that the lab sets take precedence. */
 const COMMON_HEADERS = { 'Cache-Control': 'max-age=0', Pragma: 'no-cache', Server: 'pve-api-daemon/3.0' };
 
 function send(response: ServerResponse, reply: LabResponse): void {

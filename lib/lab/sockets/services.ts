@@ -1,4 +1,4 @@
-/** Opens real sockets for the services of the lab's running containers, so that probes are real probes. */
+/** Opens real sockets for the services of the lab's running guests, so that health checks use real connections. */
 import { createSocket } from 'node:dgram';
 import { createServer as createHttpServer } from 'node:http';
 import { createServer as createTcpServer, isIPv6 } from 'node:net';
@@ -8,7 +8,7 @@ import { bindError, listenTcp, serialised } from './listen.ts';
 import type { ServiceSpec } from '../spec.ts';
 import type { LabControl, RunningCopy } from '../types.ts';
 
-/** The lab's name server gives this answer to every question. */
+/** The lab's name server returns this address for every query. */
 const DNS_ANSWER = '10.0.0.1';
 
 export interface LabServices {
@@ -18,7 +18,7 @@ export interface LabServices {
 }
 
 interface Wanted {
-  /** The copy that has the service. Another copy of the same container needs a new socket. */
+  /** The copy that provides the service. Another copy of the same guest needs a new socket. */
   readonly owner: string;
   readonly copy: RunningCopy;
   readonly service: ServiceSpec;
@@ -26,7 +26,7 @@ interface Wanted {
 
 interface Closable {
   readonly close: () => void;
-  /** From now on, the socket accepts data and never answers, like an address that nobody has. */
+  /** Makes the socket accept data but never respond, like an unassigned address. */
   readonly hush?: () => void;
 }
 
@@ -35,9 +35,10 @@ interface Open extends Closable {
 }
 
 /**
- * Opens a socket for each working service of each running copy, and then follows the lab's changes. If two copies claim the
- * same address, the first has it; that both run is the lab's violation, not a fault here. Throws FailedError if a port is taken
- * at the start. Later, a taken port is reported, and tried again at the next change.
+ * Opens a socket for each working service of each running copy, and keeps the sockets in sync with the lab. If two
+ * copies claim the same address, the first gets it; the lab's checker reports that violation, so it is not an error
+ * here. Throws FailedError if a port is in use at startup. Later port conflicts are reported, and retried at the next
+ * change.
  */
 export async function startServices(options: {
   readonly lab: LabControl;
@@ -91,7 +92,7 @@ export async function startServices(options: {
   return { settled: () => sync.idle(), close: closeAll };
 }
 
-/** Starts a server that always accepts connections, as a NAS would: a canary. Throws FailedError if the port is taken. */
+/** Starts a canary server that always accepts connections, as a NAS would. Throws FailedError if the port is in use. */
 export async function startNas(port: number, host = '127.0.0.1'): Promise<{ close(): Promise<void> }> {
   const listener = await listenTcp(
     createTcpServer((socket) => socket.resume()),
@@ -105,8 +106,8 @@ export async function startNas(port: number, host = '127.0.0.1'): Promise<{ clos
 const NOBODY = 'nobody';
 
 /**
- * Whether a running system has the address. A running copy refuses connections to a stopped service; a copy that is stopped, or
- * has no power, is silent.
+ * Whether a running copy has the address. A running copy refuses connections to a stopped service; a stopped or
+ * powered-off copy does not respond.
  */
 function hasKernel(lab: LabControl, address: string): boolean {
   return lab.running().some((copy) => copy.services.some((service) => addressOf(service) === address));
@@ -163,7 +164,7 @@ async function listenDns(host: string, port: number, what: string): Promise<Clos
   const socket = createSocket(isIPv6(host) ? 'udp6' : 'udp4');
   socket.on('message', (message, from) => {
     const answer = dnsAnswer(message);
-    // If the client is already gone, the error doesn't matter.
+    // Ignore the error if the client has already disconnected.
     if (answer !== null) socket.send(answer, from.port, from.address, () => undefined);
   });
   await new Promise<void>((resolve, reject) => {
@@ -173,7 +174,9 @@ async function listenDns(host: string, port: number, what: string): Promise<Clos
   return { close: () => void socket.close(), hush: () => void socket.removeAllListeners('message') };
 }
 
-/** The answer to a DNS message, or null if it is no query (a name server is silent then, too). */
+/**
+ * The response to a DNS message, or null if the message is not a query (a real name server does not respond either).
+ */
 function dnsAnswer(message: Buffer): Buffer | null {
   let query: dnsPacket.DecodedPacket;
   try {

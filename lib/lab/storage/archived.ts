@@ -3,8 +3,8 @@ import type { Kind } from '../guests/kind.ts';
 import { disksOf, volumeIn } from '../guests/vm-disks.ts';
 
 /**
- * A guest's config as its archive has it: without the lock and snapshots and, for a VM, without unused disks and pending changes, but with a
- * map of the archived drives. A cloud-init password stays in it in plain text.
+ * A guest's config as stored in its archive: without the lock and snapshots and, for a VM, without unused disks and
+ * pending changes, but with a map of the archived drives. A cloud-init password remains in plain text.
  */
 export function archivedConfig(kind: Kind, text: string): string {
   const unlocked = text.replace(/\n\[[\s\S]*$/, '').replaceAll(/^(lock|parent): .*\n/gm, '');
@@ -18,7 +18,7 @@ export function archivedConfig(kind: Kind, text: string): string {
   return `${now}${map.join('')}`;
 }
 
-/** Whether a VM's disk is backed up: all are, except those marked otherwise. */
+/** Whether a VM's disk is included in backups, which is the case unless it has `backup=0`. */
 export function isSaved(drive: string): boolean {
   return parseProperties(drive).get('backup') !== '0';
 }

@@ -1,6 +1,6 @@
 /**
- * The Proxmox Backup Servers behind storages of type `pbs`: their state, their permissions and their errors. Measured with
- * proxmox-backup 4.2.1, except for the error that a user without the right to write gets when changing notes.
+ * The Proxmox Backup Servers behind storages of type `pbs`: their state, permissions and errors. Measured with
+ * proxmox-backup 4.2.1, except for the error when a user without write permission changes notes.
  */
 import { ApiError } from '../api/http.ts';
 import type { Core } from '../core.ts';
@@ -21,9 +21,9 @@ export type ServerState = (typeof SERVER_STATES)[number];
 export const SERVER_ROLES = ['Reader', 'Audit', 'Backup', 'PowerUser'] as const;
 export type ServerRole = (typeof SERVER_ROLES)[number];
 
-/** The server's user with which the cluster logs in. */
+/** The backup server user that the cluster logs in as. */
 const USER = 'pve@pbs';
-/** How long a node waits for a silent server. */
+/** How long a node waits for an unresponsive server. */
 const SILENCE_MS = { list: 7_000, client: 11_000 };
 const CERTIFICATE =
   '76:30:35:18:CD:F1:B7:A8:62:04:49:1C:25:40:91:1E:36:22:9F:F0:2B:A5:D0:98:64:67:7A:E2:F9:8F:4E:68';
@@ -45,7 +45,10 @@ export class BackupServers {
     this.#core = core;
   }
 
-  /** Sets the state or the role, as a person or fate would. Throws InputError for a word that is not in SERVER_STATES or SERVER_ROLES. */
+  /**
+   * Sets the server's state or the user's role. Throws InputError for a value that is not in SERVER_STATES or
+   * SERVER_ROLES.
+   */
   set(storage: string, word: string): void {
     const state = SERVER_STATES.find((known) => known === word);
     const role = SERVER_ROLES.find((known) => `Datastore${known}` === word);
@@ -60,7 +63,7 @@ export class BackupServers {
     );
   }
 
-  /** Gives the group of a guest to that user of the server. */
+  /** Changes the owner of a guest's backup group. */
   give(storage: string, vmid: number, owner: string): void {
     if (owner === USER) this.#owners.delete(`${storage}/${vmid}`);
     else this.#owners.set(`${storage}/${vmid}`, owner);
@@ -71,7 +74,7 @@ export class BackupServers {
     return this.#states.get(id)?.state ?? 'well';
   }
 
-  /** Since when nodes can't use the server; null: they can, at least for reading. */
+  /** When the server became unusable for the nodes; null: it is usable, at least for reading. */
   awaySince({ id }: StorageSpec): number | null {
     const { state, since } = this.#states.get(id) ?? { state: 'well', since: 0 };
     return state === 'well' || state === 'read-only' ? null : since;
@@ -89,7 +92,7 @@ export class BackupServers {
     return null;
   }
 
-  /** Throws if the storage can't be activated; for a silent server only after a while. */
+  /** Throws if the storage cannot be activated. For an unresponsive server, it throws only after a timeout. */
   async demandActive(storage: StorageSpec, cut: boolean): Promise<void> {
     const problem = this.activation(storage, cut);
     if (problem === null) return;
@@ -97,7 +100,7 @@ export class BackupServers {
     throw new ApiError(500, problem);
   }
 
-  /** Throws the error that a request for the server's list gets. */
+  /** Throws if listing the server's backups would fail. */
   async demandList(storage: StorageSpec, cut: boolean): Promise<void> {
     await this.demandActive(storage, cut);
     if (this.stateOf(storage) === 'offline')
@@ -117,7 +120,7 @@ export class BackupServers {
       : null;
   }
 
-  /** The client's messages before it gives up on an unknown certificate. */
+  /** The client's messages before it rejects an unknown certificate. */
   distrust(storage: StorageSpec): readonly string[] {
     return this.stateOf(storage) === 'under another certificate'
       ? [
@@ -137,10 +140,10 @@ export class BackupServers {
     return owner === undefined ? null : `backup owner check failed (${USER} != ${owner})`;
   }
 
-  /** Throws the error for a change of a backup's notes or protection. */
+  /** Throws if changing a backup's notes or protection would fail. */
   demandChange(storage: StorageSpec, vmid: number): void {
     if (['offline', 'read-only'].includes(this.stateOf(storage))) throw new ApiError(500, '400 Bad Request');
-    // According to its source, without the right the server answers with this 403.
+    // According to its source code, the server returns this 403 if the privilege is missing.
     if (this.writeProblem(storage, vmid) !== null) throw new ApiError(500, '403 Forbidden');
   }
 
@@ -153,7 +156,10 @@ export class BackupServers {
     return this.#owners.has(`${storage.id}/${vmid}`) ? 'backup owner check failed!' : null;
   }
 
-  /** Whether the list has the group of a guest. A user who may not see everything gets only its own groups. */
+  /**
+   * Whether the list includes a guest's backup group. A user without permission to see all groups sees only those that
+   * it owns.
+   */
   lists(storage: StorageSpec, vmid: number): boolean {
     return this.#onlyReads(storage) || !this.#owners.has(`${storage.id}/${vmid}`);
   }

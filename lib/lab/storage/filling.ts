@@ -1,11 +1,13 @@
-/** A restore fills its storage gradually. A thin pool that runs full damages the other guests on it (recorded on 9.2). */
+/**
+ * A restore fills its storage gradually. A thin pool that fills up damages the other guests on it (recorded on 9.2).
+ */
 import type { Worker } from '../tasks.ts';
 import type { World } from '../world.ts';
 import type { Disk } from './storage.ts';
 
 /** How long dm-thin queues writes to a full pool before it fails them. */
 const QUEUED_MS = 60_000;
-/** In how many steps a restore that does not fit checks for free space. */
+/** The number of steps in which a restore that may not fit checks for free space. */
 const STEPS = 50;
 
 export const NO_SPACE = 'No space left on device';
@@ -22,7 +24,7 @@ export class Filling {
   readonly #worker: Worker;
   readonly #disks: readonly Disk[];
   readonly #totalMs: number;
-  /** The simulated milliseconds of writing that are complete, and the stretch that is being written. */
+  /** The simulated milliseconds of writing completed so far, and the segment being written. */
   #doneMs = 0;
   #stretch: { readonly since: number; readonly ms: number } | null = null;
 
@@ -34,7 +36,7 @@ export class Filling {
     for (const disk of disks) world.storages.filling.set(disk, () => this.#writtenMs() / this.#totalMs);
   }
 
-  /** Writes half of the data. Returns the error of the write that found no space; null: it all fitted. */
+  /** Writes half of the data. Returns the error of the write that ran out of space, or null if everything fit. */
   async writeHalf(): Promise<string | null> {
     const steps = this.#mayOverflow() ? STEPS : 1;
     for (let step = 0; step < steps; step += 1) {

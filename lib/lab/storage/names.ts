@@ -1,10 +1,10 @@
-/** Names of archives, and the times in them. */
+/** Archive names and their timestamps. */
 import { ApiError } from '../api/http.ts';
 import { KINDS, type Kind } from '../guests/kind.ts';
 import type { StorageSpec } from '../spec.ts';
 import { isPbs } from './types.ts';
 
-/** The volid of a backup that begins at `at`. */
+/** The volid of a backup that starts at `at`. */
 export function archiveVolid(
   storage: StorageSpec,
   { kind, vmid }: { readonly kind: Kind; readonly vmid: number },
@@ -16,7 +16,7 @@ export function archiveVolid(
     : `${storage.id}:backup/vzdump-${kind}-${vmid}-${archiveStamp(at)}.${extension}`;
 }
 
-/** `2026_11_22-20_16_47`, in UTC as the nodes' clocks are. */
+/** `2026_11_22-20_16_47`, in UTC like the nodes' clocks. */
 export function archiveStamp(at: number): string {
   const text = new Date(at).toISOString();
   return `${text.slice(0, 10).replaceAll('-', '_')}-${text.slice(11, 19).replaceAll(':', '_')}`;
@@ -33,7 +33,7 @@ const FILE = new RegExp(
 );
 const SNAPSHOT = /^[^:]+:backup\/(?:ct\/(\d+)|vm\/(\d+))\/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ$/;
 
-/** The guest that an archive belongs to, according to its name; null if it is no archive. */
+/** The guest that an archive belongs to, according to its name; null if the volid is not an archive. */
 export function archiveOwner(volid: string): { readonly kind: Kind; readonly vmid: number } | null {
   const [, ct, vm] = FILE.exec(volid) ?? SNAPSHOT.exec(volid) ?? [];
   if (ct !== undefined) return { kind: 'lxc', vmid: Number(ct) };

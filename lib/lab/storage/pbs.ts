@@ -1,4 +1,4 @@
-/** The messages of a Proxmox Backup Server's client in a task's log, and the backups that it can't read. Measured. */
+/** The task log output of the Proxmox Backup Server client, and its errors for unreadable backups. Measured. */
 import { isPbs } from './types.ts';
 import type { Archive } from './storage.ts';
 import { repository } from './backup-server.ts';
@@ -32,7 +32,7 @@ export function pbsTrouble(storage: StorageSpec, archive: Archive): string | nul
     : `wrong key - unable to verify signature since manifest's key ${made} does not match provided key ${storage.encryptionKey.slice(0, KEY_SHOWN)}`;
 }
 
-/** The client's error when a restore comes to an unreadable chunk. */
+/** The client's error when a restore reaches an unreadable chunk. */
 export function chunkError(trouble: ChunkTrouble): string {
   return extractError(chunkProblem(trouble));
 }
@@ -45,7 +45,7 @@ export function chunkProblem(trouble: ChunkTrouble): string {
   }[trouble];
 }
 
-/** The client's error when a restore breaks off in the middle of a file. */
+/** The client's error when a restore fails in the middle of a file. */
 export function extractError(why: string): string {
   return `Error: error extracting archive - encountered unexpected error during extraction: error at entry "f5": failed to extract file: failed to copy file contents: ${why}`;
 }
@@ -85,7 +85,7 @@ export function backupCommand(
   return `${IN_CONTAINER}/usr/bin/proxmox-backup-client backup ${crypt} pct.conf:/var/tmp/vzdumptmp1_${vmid}/etc/vzdump/pct.conf root.pxar:${from} --include-dev ${device} --skip-lost-and-found ${excluded.join(' ')} --backup-type ct --backup-id ${vmid} --backup-time ${Math.floor(at / 1000)} --entries-max 1048576 --repository ${repository(storage.id)}${inNamespace(storage)}`;
 }
 
-/** A line that the client itself prints, which ends in four blanks. */
+/** A line printed by the client itself, which ends in four spaces. */
 function said(line: string): string {
   return `${line}    `;
 }
@@ -130,7 +130,7 @@ export function uploadLines(
   ].map((line) => `INFO: ${line}`);
 }
 
-/** The client's messages at the end. `seconds`: how long the upload took. A repeated backup sends little. */
+/** The client's final messages. `seconds`: the duration of the upload. An incremental backup sends little data. */
 export function endLines(what: { mib: number; seconds: number; at: number; incremental: boolean }): string[] {
   const { mib, seconds, at, incremental } = what;
   const sent = incremental ? mib / 10 : mib;

@@ -1,4 +1,4 @@
-/** A storage that several labs have mounted: a NAS or a backup server beside clusters that know nothing of each other. */
+/** A storage that several labs have mounted: a NAS or backup server shared by independent clusters. */
 import type { Archive } from './storage.ts';
 
 /** Archives by the name of the storage behind them (`StorageSpec.export`). */

@@ -9,7 +9,7 @@ import { type ChunkTrouble } from './pbs.ts';
 import { asSeen, type SharedArchives } from './shared-archives.ts';
 import type { ServiceSpec, StorageSpec, SystemSpec, WorldSpec } from '../spec.ts';
 
-/** The content of a disk besides bytes: the identity of its container, and the services of that container. */
+/** The simulated content of a disk: the identity and the services of its guest. */
 export interface DiskContent {
   /** The identity of a container without a network interface. */
   readonly identity: string;
@@ -35,7 +35,7 @@ export interface Archive {
   readonly storage: string;
   readonly node: string | null;
   readonly vmid: number;
-  /** When the backup began, in epoch ms but whole seconds, because the name and ctime show these. */
+  /** When the backup started, in epoch ms, rounded to whole seconds because the name and ctime have that resolution. */
   readonly at: number;
   readonly size: number;
   notes: string;
@@ -65,16 +65,16 @@ export class Storages {
   readonly #core: Core;
   readonly #specs: readonly StorageSpec[];
   readonly #full = new Set<string>();
-  /** When each lost storage went away, by `storage` or `storage@node`. */
+  /** When each unreachable storage was lost, by `storage` or `storage@node`. */
   readonly #unmounted = new Map<string, number>();
   readonly #shelves: SharedArchives;
   readonly servers: BackupServers;
-  /** Nodes that read every archive wrongly because of a bad memory module. */
+  /** Nodes that corrupt every archive they read, because of a faulty memory module. */
   readonly #misreading = new Set<string>();
   /** ISOs and snippets: `local:iso/debian.iso@pve1` */
   readonly #files = new Set<string>();
   disks: Disk[] = [];
-  /** For disks that a restore writes: the share of their content that has reached the storage. */
+  /** For disks being restored: the fraction of their content that has reached the storage. */
   readonly filling = new WeakMap<Disk, () => number>();
   /** The guests that a full thin pool has damaged. */
   readonly harmed: { readonly node: string; readonly storage: string; readonly vmid: number }[] = [];
@@ -122,7 +122,7 @@ export class Storages {
     return storage;
   }
 
-  /** Since when a node can't reach the storage; null: it can. */
+  /** When the storage became unreachable from the node; null: it is reachable. */
   lostSince(id: string, node: string): number | null {
     const cut = this.#cutSince(id, node);
     const storage = this.find(id);
@@ -164,7 +164,7 @@ export class Storages {
     this.#core.event(`backup ${volid}: verification ${result}`);
   }
 
-  /** Loses or damages a chunk of a backup on its server. Throws if the backup is not on a backup server. */
+  /** Removes or corrupts a chunk of a backup. Throws if the backup is not on a backup server. */
   spoilChunk(volid: string, trouble: ChunkTrouble): void {
     const archive = this.archives.find((candidate) => candidate.volid === volid);
     if (archive === undefined || !isSnapshot(archive))

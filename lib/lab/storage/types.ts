@@ -1,11 +1,11 @@
-/** The properties of the types of storages. */
+/** Properties of storage types. */
 import type { StorageSpec } from '../spec.ts';
 
 export function isDirectory(storage: StorageSpec): boolean {
   return ['dir', 'nfs', 'cifs', 'btrfs'].includes(storage.type ?? 'dir');
 }
 
-/** Whether a volume takes its whole size when it is created. On ZFS, only a VM's volumes (zvols) can. */
+/** Whether a volume reserves its full size when it is created. On ZFS, only VM volumes (zvols) can. */
 export function isThick({ type, sparse }: StorageSpec, volid: string): boolean {
   return type === 'lvm' || (type === 'zfspool' && sparse !== true && !isSubvolume(volid));
 }
@@ -20,12 +20,12 @@ export function isPbs(storage: StorageSpec): boolean {
   return storage.type === 'pbs';
 }
 
-/** Whether the storage is shared. Some types always are, whatever storage.cfg says. */
+/** Whether the storage is shared. Some types always are, regardless of storage.cfg. */
 export function isShared(storage: StorageSpec): boolean {
   return storage.shared === true || ['nfs', 'cifs', 'cephfs', 'rbd', 'pbs'].includes(storage.type ?? 'dir');
 }
 
-/** Whether containers' volumes on it can have snapshots. */
+/** Whether the storage supports snapshots of container volumes. */
 export function hasSnapshots(storage: StorageSpec): boolean {
   return ['lvmthin', 'zfspool', 'rbd', 'btrfs'].includes(storage.type ?? 'dir');
 }

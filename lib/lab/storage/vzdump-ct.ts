@@ -89,7 +89,7 @@ export async function backUpLxc(
     if (isPbs(storage)) await writeSnapshot(world, worker, job);
     else await writeFile(world, worker, job);
   } finally {
-    // This is not reached after a power loss, since a dead worker doesn't clean up.
+    // Not reached after a power loss, because a killed worker does not clean up.
     if (hasSnapshot && disk !== undefined) {
       worker.log("INFO: cleanup temporary 'vzdump' snapshot");
       await removeSnapshot(world, worker, disk);

@@ -2,7 +2,7 @@ import type { Core } from '../core.ts';
 import { TaskFailure } from '../tasks.ts';
 import type { Task, Worker } from '../tasks.ts';
 
-/** A node's global lock for backups, with those who wait for it, in order. */
+/** Each node's global backup lock, with its queue of waiters. */
 export class VzdumpLock {
   readonly #core: Core;
   readonly #busy = new Map<string, { worker: Worker; waiting: (() => void)[] }>();
@@ -11,12 +11,14 @@ export class VzdumpLock {
     this.#core = core;
   }
 
-  /** Power loss: the lock and all waiters of the node are gone. */
+  /** Power loss: drops the node's lock and all its waiters. */
   nodeLost(node: string): void {
     this.#busy.delete(node);
   }
 
-  /** Waits up to `minutes` for the lock, or not at all for 0. If it stays taken, the job ends without a message. */
+  /**
+   * Waits up to `minutes` for the lock (0: does not wait). If the lock is still held, the job ends without a message.
+   */
   async take(worker: Worker, node: string, minutes: number): Promise<void> {
     const busy = this.#busy.get(node);
     if (busy === undefined) {

@@ -9,7 +9,7 @@ const NAME = 'vzdump';
 /** How long the storage takes to create or remove a snapshot. */
 const SNAPSHOT_MS = 1_000;
 
-/** Creates the snapshot. The container is locked for the backup before and afterwards. */
+/** Creates the snapshot. The container has the backup lock both before and afterwards. */
 export async function createSnapshot(world: World, worker: Worker, disk: Disk): Promise<void> {
   worker.log(`INFO: create storage snapshot '${NAME}'`);
   await enter(world, worker, disk, { lock: 'snapshot', parent: false, snapstate: 'prepare' });
@@ -18,7 +18,7 @@ export async function createSnapshot(world: World, worker: Worker, disk: Disk): 
   await enter(world, worker, disk, { lock: 'backup', parent: true, snapstate: null });
 }
 
-/** Removes the snapshot, whether this backup has created it or an interrupted one has left it. */
+/** Removes the snapshot, whether this backup created it or an interrupted backup left it behind. */
 export async function removeSnapshot(world: World, worker: Worker, disk: Disk): Promise<void> {
   const { guests } = world;
   const { node, pid } = worker.task;
@@ -39,7 +39,7 @@ export function hasBackupSnapshot({ snapshots }: GuestConfig): boolean {
   return snapshots?.has(NAME) === true;
 }
 
-/** Whether a guest's lock is a backup's, as the script in lib/shell/scripts.ts decides it. */
+/** Whether a backup holds the guest's lock, by the same rule as the script in lib/shell/scripts.ts. */
 export function isLockedByBackup(kind: Kind, config: GuestConfig): boolean {
   const lock = config.values.get('lock');
   if (lock !== 'snapshot' && lock !== 'snapshot-delete') return lock === 'backup';

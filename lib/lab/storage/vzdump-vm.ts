@@ -1,4 +1,4 @@
-/** Backs up one virtual machine. QEMU itself copies the disks, so there always has to be one. Measured on 9.2. */
+/** Backs up one VM. QEMU copies the disks, so a QEMU process must always be running. Measured on 9.2. */
 import { isPbs } from './types.ts';
 import { archiveVolid } from './names.ts';
 import { hasAgent } from '../guests/view-vm.ts';
@@ -59,14 +59,14 @@ export async function backUpVm(world: World, worker: Worker, backup: BackupOf): 
     worker.log('INFO: aborting backup job');
     throw error;
   } finally {
-    // This is not reached after a worker was killed: its QEMU stays, and the VM seems to run.
+    // Not reached if the worker was killed: its QEMU process remains, and the VM appears to be running.
     if (running && state !== 'paused') guests.setState(node, vmid, 'running', 'goes on after its backup');
     else stopQemu(world, worker, node, vmid);
     await unlock(world, worker, node, vmid);
   }
 }
 
-/** Starts a QEMU without its guest if none is running, and then copies. */
+/** Starts QEMU without booting the guest if QEMU is not running, then copies the disks. */
 async function underQemu(world: World, worker: Worker, job: WriteJob, agent: boolean): Promise<void> {
   const { guests } = world;
   const { node, vmid, mode, storage, at, request } = job;
@@ -77,7 +77,7 @@ async function underQemu(world: World, worker: Worker, job: WriteJob, agent: boo
       guests.agentAnswers(before) ||
       (guests.isBooted(before) && before.disk?.content.system?.ignoresPowerButton !== true);
     const takesMs = obeys ? (guests.shutdownMs(vmid) ?? SHUTDOWN_MS) : STOP_WAIT_MS;
-    // vzdump calls `qm shutdown`, whose task stays in the list. The start below has none.
+    // vzdump calls `qm shutdown`, which appears in the task list. The start below creates no task.
     world.tasks.spawn(node, 'qmshutdown', String(vmid), 'root@pam', (inner) => inner.sleep(takesMs));
     await worker.sleep(takesMs);
     if (!obeys) throw new BackupFailure('VM quit/powerdown failed - got timeout');
@@ -102,7 +102,7 @@ async function underQemu(world: World, worker: Worker, job: WriteJob, agent: boo
     await worker.sleep(guests.starts.takesMs());
     guests.began(node, vmid, '', { state: 'prelaunch' });
   }
-  // The agent of a suspended VM doesn't answer.
+  // The agent of a suspended VM does not respond.
   const now = guests.copy(node, vmid);
   const answers = mode !== 'stop' && now !== undefined && guests.agentAnswers(now);
   // A paused guest needs no freezing, and is not resumed afterwards.
@@ -143,10 +143,10 @@ async function copy(
   const { node, vmid, seconds, disk, mode, request, storage } = job;
   const bytes = Math.round(disk.content.usedMiB * 1_048_576);
   const compressed = request.compress === '0' ? bytes : Math.round(bytes * 0.6);
-  // A backup server lists the size of the disk, however little of it is in use.
+  // A backup server lists the full size of the disk, regardless of how much is used.
   const size = isPbs(storage) ? Math.round(disk.sizeMiB * 1_048_576) : compressed;
   const archive = archiveOf(world, job, { volid, size });
-  // The server lists a snapshot from its beginning, whereas a file gets its name only when it is complete.
+  // The server lists a snapshot as soon as it starts, whereas a file gets its name only when it is complete.
   if (isPbs(storage)) {
     archive.unfinished = true;
     storages.addArchive(archive);
@@ -175,7 +175,7 @@ async function copy(
   if (mode === 'suspend') worker.log('INFO: resume vm');
 }
 
-/** Ends the QEMU of a stopped VM, unless somebody has started its guest. */
+/** Stops the QEMU process of a stopped VM, unless the guest was started meanwhile. */
 function stopQemu({ guests }: World, worker: Worker, node: string, vmid: number): void {
   if (guests.copy(node, vmid)?.state !== 'prelaunch') return;
   worker.log('INFO: stopping kvm after backup task');

@@ -10,7 +10,7 @@ import type { StorageSpec } from '../spec.ts';
 import type { VzdumpRequest } from './vzdump.ts';
 import type { World } from '../world.ts';
 
-/** The backup of one guest failed. The job goes on with the next guest, unless a person has stopped it. */
+/** The backup of one guest failed. The job continues with the next guest, unless the task was stopped. */
 export class BackupFailure extends Error {
   readonly stopped: boolean;
   constructor(message: string, stopped = false) {
@@ -40,7 +40,7 @@ export const EXTENSIONS: Readonly<Record<string, string>> = {
   lzo: '.lzo',
 };
 
-/** The folder into which mode suspend copies the data. */
+/** The directory into which `suspend` mode copies the data. */
 export function tempDirectory(storages: Storages, storage: StorageSpec, vmid: number, at: number): string {
   return isPbs(storage)
     ? `/var/tmp/vzdumptmp1_${vmid}`
@@ -48,8 +48,8 @@ export function tempDirectory(storages: Storages, storage: StorageSpec, vmid: nu
 }
 
 /**
- * Throws if the guest has as many backups as the storage's retention keeps and the call has `remove=0`: Proxmox then refuses
- * another one (its source; unmeasured).
+ * Throws if the guest's backups have reached the storage's retention limit and the call has `remove=0`. Proxmox then
+ * refuses another backup (from its source; not measured).
  */
 export function demandBackupSlot(
   { storages }: World,
@@ -97,7 +97,7 @@ export async function writeFile(world: World, worker: Worker, job: WriteJob): Pr
   finish(world, worker, job, archiveOf(world, job, { volid, size }));
 }
 
-/** Writes the backup as a snapshot. The server lists it from its beginning; its manifest comes last. */
+/** Writes the backup as a snapshot. The server lists the snapshot from the start; the manifest is written last. */
 export async function writeSnapshot(world: World, worker: Worker, job: WriteJob): Promise<void> {
   const { storages, core } = world;
   const { storage, vmid, node, at, seconds, disk, mode } = job;
@@ -129,8 +129,8 @@ export async function writeSnapshot(world: World, worker: Worker, job: WriteJob)
       );
     await worker.sleep(seconds * (mode === 'suspend' ? 250 : 500));
   } catch (error) {
-    // The server drops the unfinished snapshot of a client that reports its failure. The snapshot of a client that just
-    // vanishes stays.
+    // The server drops the unfinished snapshot if the client reports a failure, but keeps it if the client just
+    // disconnects.
     storages.removeArchive(archive);
     if (error instanceof TaskAborted)
       throw new BackupFailure(`${command} failed: interrupted by signal`, true);
@@ -148,7 +148,7 @@ export async function writeSnapshot(world: World, worker: Worker, job: WriteJob)
   finish(world, worker, job, archive);
 }
 
-/** The steps after the writing: notes, protection, and the storage's retention. */
+/** The steps after writing: notes, protection, and the storage's retention. */
 export function finish(
   { core, guests, storages }: World,
   worker: Worker,
