@@ -1,11 +1,11 @@
 /** Queries one node of a pair about the other. Read-only. */
-import { isIPv6 } from 'node:net';
 import pLimit from 'p-limit';
 import {
   isPaired,
   memberKey,
   pairViewOf,
   plugFingerprints,
+  witnessUrl,
   type PairedCluster,
 } from '../decide/nodes/pair.ts';
 import { readPowerOnBehavior } from '../fence/power-on-state.ts';
@@ -30,11 +30,6 @@ export function askWitness(
   return api === undefined
     ? Promise.resolve({ result: 'unclear', detail: `there is no connection to ${peer.node}` })
     : api.reachFrom(peer.node, url, { signal });
-}
-
-/** Uses the node's own address, so that the result depends on neither a name server nor a proxy. */
-export function witnessUrl({ endpoints }: Cluster, ip: string | null | undefined): string {
-  return ip == null ? `${endpoints[0] ?? ''}/` : `https://${isIPv6(ip) ? `[${ip}]` : ip}:8006/`;
 }
 
 /** Adds `pair` to the view of a pair's unresponsive node. The witness is queried only if an action may follow. */

@@ -5,12 +5,13 @@ import {
   memberKey,
   plugFingerprints,
   plugProblem,
+  witnessUrl,
   type PairedCluster,
 } from '../../decide/nodes/pair.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { PairCheck } from '../../model/cluster/pair.ts';
-import { checkPairMember, witnessUrl } from '../../observe/pair.ts';
+import { checkPairMember } from '../../observe/pair.ts';
 import type { ActContext } from '../operation/context.ts';
 
 /** A repaired firewall, privilege or plug setting counts after this time. */

@@ -148,6 +148,6 @@ async function assertMayFence(
   if (forbidden !== undefined || view === undefined)
     throw new BlockedError(`${node} is not powered off: ${forbidden ?? ''}`);
   const config = inventory.clusters[cluster];
-  if (isPaired(config)) return [peerKey(config)];
+  if (view.standalone && isPaired(config)) return [peerKey(config)];
   return view.nodes.filter((n) => n.online && n.name !== node).map((n) => n.name);
 }

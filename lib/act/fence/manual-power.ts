@@ -22,8 +22,8 @@ import type { NodeRef } from './confirm.ts';
 import { fencesOf } from '../../model/cluster/node-key.ts';
 import { operationsToCancel, revokeFenceProof } from './dependent-operations.ts';
 import { switchPower } from './switch-power.ts';
-import { isPaired, peerKey, type PairedCluster } from '../../decide/nodes/pair.ts';
-import { askWitness, witnessUrl } from '../../observe/pair.ts';
+import { isPaired, peerKey, type PairedCluster, witnessUrl } from '../../decide/nodes/pair.ts';
+import { askWitness } from '../../observe/pair.ts';
 import type { WitnessReport } from '../../model/cluster/pair.ts';
 
 /** An orderly shutdown waits up to three minutes for the guests (PROXMOX.md, “Power”). */

@@ -40,14 +40,15 @@ export async function beginFenceAttempt(attempt: FenceAttempt): Promise<string |
     if (off !== null) return off;
     const other = currentAttemptOwner(state.read().fenced[place], guest.name, runtime.clock.now());
     if (other === null) {
-      const record = state.read().fenced[place];
+      const { fenced } = state.read();
+      const record = fenced[place];
       // A crashed process leaves `trying` set, which does not show that the fence failed.
       if (waitedFor !== null && record?.failed !== undefined && record.trying === undefined)
         throw new BlockedError(
           `${place} is still on after the failover of ${waitedFor} has tried to power it off: it is not tried again at once`,
           { hint: manualFenceAdvice(place) },
         );
-      if (await claim(attempt, await attempt.allowed())) return null;
+      if (await claim(attempt, await attempt.allowed(), fenced)) return null;
     } else waitedFor = other;
     await runtime.clock.sleep(POLL_MS, signal);
   }
@@ -70,19 +71,25 @@ export async function endFenceAttempt(
   });
 }
 
-/** Records the attempt, unless another failover has just started one. */
+/**
+ * Records the attempt, unless another failover has just started one. `fencedBefore`: the records before rule 5 was
+ * checked.
+ */
 async function claim(
   { context, guest, place, drivers }: FenceAttempt,
   othersOnline: readonly string[],
+  fencedBefore: State['fenced'],
 ): Promise<boolean> {
   const { clock } = context.runtime;
   let ours = false;
   await context.state.update((s) => {
     const now = clock.now();
     const last = s.fenced[place];
-    // Two nodes that are each other's witness must not be fenced at the same time.
+    // Two nodes that are each other's witness must not both be fenced. The other's fence may already have ended.
     const isWitnessAtRisk = othersOnline.some(
-      (other) => currentAttemptOwner(s.fenced[other], '', now) !== null,
+      (other) =>
+        s.fenced[other]?.at !== fencedBefore[other]?.at ||
+        currentAttemptOwner(s.fenced[other], '', now) !== null,
     );
     ours = !isWitnessAtRisk && currentAttemptOwner(last, guest.name, now) === null;
     if (!ours) return;

@@ -69,7 +69,8 @@ export async function planBootWatch(
   });
   if (guests.length === 0) return null;
   // A node that already has power may have been running its guests for days.
-  const wasOff = (await fenceRows(context, [place])).some((row) => row.switches && row.power === 'off');
+  const readings = (await fenceRows(context, [place])).flatMap((row) => (row.switches ? [row.power] : []));
+  const wasOff = readings.includes('off') && !readings.includes('on');
   return { place, api, guests, mayCut: wasOff && !keepPower };
 }
 

@@ -34,6 +34,11 @@ export function plugFingerprints({ nodes, pair }: PairedCluster): string[] {
   return (nodes[pair.node]?.fence ?? []).filter(switchesPower).map(fenceFingerprint);
 }
 
+/** Uses the node's own address, so that the result depends on neither a name server nor a proxy. */
+export function witnessUrl({ endpoints }: Cluster, ip: string | null | undefined): string {
+  return ip == null ? `${endpoints[0] ?? ''}/` : `https://${ip.includes(':') ? `[${ip}]` : ip}:8006/`;
+}
+
 /** The view of an unreachable node according to the last checks, without a witness report. */
 export function pairViewOf(cluster: PairedCluster, state: PairState, host: HostIdentity): PairView {
   const checks = checksOfBoth(cluster, state);
@@ -89,6 +94,9 @@ export function whyPairCannotFence(
     return `${peer.node} did not reach ${node} at the last daily check (${check.witness.detail})`;
   if (Math.abs(observation.at - check.at) > CHECK_VALID_MS)
     return `the last daily check of the witness was ${formatAgo(check.at, observation.at)}`;
+  // The witness is asked about the checked address, and an old one would always give "no route".
+  if (check.url !== witnessUrl(cluster, view.nodes[0]?.ip))
+    return `the address of ${node} has changed since the last daily check of the witness`;
   if (pair.isHostOnPair) return `ProxWarden runs on ${node} or ${peer.node}`;
   if (!outsideCanaryResponds(input, cluster)) return `no canary outside of ${node} and ${peer.node} responds`;
   if (unverifiedFences(state, memberKey(cluster), fencesOf(inventory, memberOf(cluster))).length > 0)
