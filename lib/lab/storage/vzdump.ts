@@ -96,7 +96,7 @@ export class Vzdump {
     let failed = false;
     for (const vmid of request.vmids) {
       const owner = cfs.find(vmid);
-      if (owner !== null && owner !== node) continue; // guests of other nodes are skipped in silence
+      if (owner !== null && owner !== node) continue; // guests on other nodes are silently skipped
       const at = Math.floor(core.now() / 1000) * 1000;
       try {
         if (owner === null) throw new BackupFailure(`unable to find VM '${vmid}'`);
