@@ -1,6 +1,6 @@
 /**
- * Users, tokens, roles and permissions as the API changes them. Creating them, and the answers when they exist already, are
- * measured on 9.2. Lists, removals, and refusals for things that don't exist follow the schema and the source (unmeasured).
+ * The API for users, tokens, roles and permissions. Creation, and the responses for objects that already exist, were
+ * measured on 9.2. Lists, removals and the errors for missing objects follow the schema and the source (unmeasured).
  */
 import type { Core } from '../core.ts';
 import { majorOf } from '../release.ts';
@@ -17,7 +17,7 @@ interface AclEntry {
   readonly propagate: 0 | 1;
 }
 
-/** The built-in roles of Proxmox VE that somebody may give to ProxWarden. */
+/** The built-in Proxmox VE roles that an operator might assign to ProxWarden. */
 const BUILT_IN: Readonly<Record<string, readonly string[]>> = {
   Administrator: ['*'],
   PVEAuditor: ['Datastore.Audit', 'Mapping.Audit', 'Pool.Audit', 'SDN.Audit', 'Sys.Audit', 'VM.Audit'],
@@ -43,7 +43,7 @@ export class Accounts {
     return this.#acl;
   }
 
-  /** The privileges that the entries at exactly this path give; `below`: only those that also hold for the paths below it. */
+  /** The privileges granted by the entries at exactly this path. `below`: only those that propagate to subpaths. */
   granted(id: string, path: string, below: boolean): readonly string[] {
     const held = (ugid: string): string[] =>
       this.#acl
@@ -75,7 +75,7 @@ export class Accounts {
     return secret;
   }
 
-  /** Adds an entry or, with `remove`, takes it away. */
+  /** Adds an entry or, with `remove`, removes it. */
   change(entry: AclEntry, remove: boolean): void {
     const { path, ugid, roleid } = entry;
     this.#acl = [
@@ -120,7 +120,7 @@ function permissions({ world, caller, params }: Call): unknown {
   return world.auth.permissions(caller, params.text('userid'), params.text('path'), world.attached.pools);
 }
 
-/** Throws if the cluster's file can't be written, which holds all users and permissions. `what`: `create role`. */
+/** Throws if the cluster's file of users and permissions is not writable. `what`: for example `create role`. */
 export function demandWritable({ world, node }: Call, what: string): void {
   if (!world.nodes.quorate(node))
     throw new ApiError(500, `${what} failed: cfs-lock 'file-user_cfg' error: no quorum!`);
@@ -134,7 +134,7 @@ function listRoles({ world }: Call): unknown {
   }));
 }
 
-/** Returns the privileges of a call. Throws Proxmox's 400 for a privilege that this release doesn't know. */
+/** Returns the privileges listed in a call. Throws Proxmox's 400 for a privilege that this release does not have. */
 function privilegesOf({ world, params }: Call): string[] {
   const names = splitList(params.text('privs') ?? '');
   const unknown = names.find((name) =>
@@ -178,7 +178,9 @@ function removeRole(call: Call): unknown {
   return null;
 }
 
-/** Lists the users. A token is not its user: without a right to see users, it doesn't even see its own. */
+/**
+ * Lists the users. A token is distinct from its user: without the privilege to see users, it cannot even see its owner.
+ */
 function listUsers({ world, caller, params }: Call): unknown {
   if (!caller.mayAny('/access/groups', ['User.Modify', 'Sys.Audit'])) return [];
   const { users, tokens } = world.auth.accounts;

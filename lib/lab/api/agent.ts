@@ -1,4 +1,4 @@
-/** The guest agent of a VM: it says whether the system is up, and runs programs in it. Measured on 9.2. */
+/** The guest agent of a VM, which reports whether the OS is up and runs programs in it. Measured on 9.2. */
 import { parseConfig } from '../guests/config.ts';
 import type { LabCopy } from '../guests/copy.ts';
 import { runProgram } from '../guests/programs.ts';
@@ -20,7 +20,7 @@ export const agentRoutes: readonly Route[] = [
   { endpoint: `GET ${AGENT}/exec-status`, demands: ANY, answer: execStatus },
 ];
 
-/** Returns the copy whose agent answers. If the agent is silent, as while the system boots, throws after three seconds. */
+/** Returns the copy if its agent responds. Otherwise, for example during boot, throws after three seconds. */
 async function answering({ world, node, params }: Call): Promise<LabCopy> {
   const vmid = params.vmid();
   const { guests, core } = world;
@@ -59,7 +59,7 @@ async function interfaces(call: Call): Promise<unknown> {
 async function exec(call: Call): Promise<unknown> {
   const copy = await answering(call);
   const { core, guests, tasks } = call.world;
-  // The parameter may be given several times, once for each word.
+  // The parameter is repeated, once for each word of the command.
   const command = call.params.must('command').split('\0');
   const ended = runProgram(command, {
     services: guests.inside(copy.node, copy.vmid) ?? [],
@@ -74,7 +74,7 @@ async function exec(call: Call): Promise<unknown> {
   return { pid };
 }
 
-/** Returns the state of a program. Its end can be read once. */
+/** Returns the state of a program. Its result can be read only once. */
 async function execStatus(call: Call): Promise<unknown> {
   const { programs } = await answering(call);
   const pid = call.params.integer('pid') ?? 0;

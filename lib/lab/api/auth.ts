@@ -8,14 +8,14 @@ import type { LabRequest } from '../types.ts';
 import { getOwn } from '../../util/lists.ts';
 import { Accounts } from './accounts.ts';
 
-/** The privileges that API calls have granted at exactly this path; `below`: only those that also hold below it. */
+/** The privileges that API calls have granted at exactly this path. `below`: only those that propagate to subpaths. */
 type Granted = (path: string, below: boolean) => readonly string[];
 
 /** The caller of the API, a token or a user, and its permissions. */
 export class Caller {
   /** `proxwarden@pve!cli`, or the user. It is the user part of UPIDs. */
   readonly id: string;
-  /** Read on every use, since somebody may renew the token or grant it more. */
+  /** Read on every use, since the token may be renewed or granted more privileges. */
   readonly #spec: Omit<TokenSpec, 'secret'>;
   readonly #granted: Granted;
   constructor(spec: Omit<TokenSpec, 'secret'>, granted: Granted = () => []) {
@@ -143,8 +143,8 @@ export class Auth {
   }
 
   /**
-   * Returns the caller. Throws Proxmox's 401s, which have no body and come after three seconds (the caller waits). A cookie
-   * takes precedence over a token.
+   * Returns the caller. Throws Proxmox's 401 errors, which have no body and are delayed by three seconds (the calling
+   * code adds the delay). A cookie takes precedence over a token.
    */
   authenticate({ headers, method }: LabRequest): Caller {
     const ticket = /(?:^|[;\s])PVEAuthCookie=([^;]+)/.exec(headers['cookie'] ?? '')?.[1];
@@ -163,7 +163,7 @@ export class Auth {
   }
 }
 
-/** Unescapes a text as Perl's uri_unescape does: anything that is no escape stays as it is. */
+/** Unescapes text like Perl's uri_unescape: anything that is not an escape sequence is left unchanged. */
 function unescaped(text: string): string {
   return text.replaceAll(/%([0-9a-f]{2})/gi, (_, hex: string) =>
     String.fromCharCode(Number.parseInt(hex, 16)),

@@ -1,6 +1,7 @@
 /**
- * Scheduled backups, as people and `init` set them up; the lab runs none. Measured on 9.1: the answers are null, and who may
- * change a job. On 9.2.11: the lists. The rest follows the schema and the source (unmeasured).
+ * Scheduled backup jobs, as operators and `init` configure them; the lab never runs them. Measured on 9.1: the null
+ * responses, and who may change a job. Measured on 9.2.11: the lists. The rest follows the schema and the source
+ * (unmeasured).
  */
 import { parseConfig, parseProperties } from '../guests/config.ts';
 import { nameOf } from '../guests/kind.ts';
@@ -38,7 +39,7 @@ export function backupJobs(world: World): Job[] {
   return jobs;
 }
 
-/** Lists the backup jobs. Anybody may read them: the schema names no privilege. */
+/** Lists the backup jobs. Any caller may read them: the schema requires no privilege. */
 function list({ world }: Call): unknown {
   return backupJobs(world).map((job) => ({
     id: job.id,
@@ -55,7 +56,7 @@ function list({ world }: Call): unknown {
   }));
 }
 
-/** The counts come as text, since Perl has parsed them from the config; only the flag `keep-all` is a number. */
+/** The counts are strings, since Perl parsed them from the config; only the flag `keep-all` is a number. */
 function retentionReply(rules: Readonly<Record<string, number>>): Record<string, string | number> {
   return Object.fromEntries(
     Object.entries(rules).map(([rule, count]) => [rule, rule === 'keep-all' ? count : String(count)]),
@@ -87,13 +88,16 @@ function update(call: Call): unknown {
   return null;
 }
 
-/** Demands the privilege to set a retention on the storage, as Proxmox VE does, since a job has a retention. */
+/**
+ * Requires the privilege to set retention on the storage, as Proxmox VE does, because a job includes retention
+ * settings.
+ */
 function demandStorage({ caller }: Call, storage = 'local'): void {
   if (!caller.may(`/storage/${storage}`, 'Datastore.Allocate'))
     throw new ApiError(500, `403 Permission check failed (/storage/${storage}, Datastore.Allocate)`);
 }
 
-/** Returns the changed job. A list of guests replaces `all`, and the other way round. */
+/** Returns the changed job. A list of guests replaces `all`, and vice versa. */
 function changed(job: Job, params: Params): Job {
   const { vmids, exclude, ...rest } = job;
   const [named, left] = [params.text('vmid'), params.text('exclude')];

@@ -7,7 +7,7 @@ import { taskEntry, visibleTasks } from './tasks.ts';
 import { majorOf, versionReply } from '../release.ts';
 import type { World } from '../world.ts';
 
-/** How long a storage that no node reports any more is still called available. */
+/** How long a storage is still listed as available after the nodes stop reporting it. */
 const STATUS_TTL_MS = 300_000;
 
 export const clusterRoutes: readonly Route[] = [
@@ -141,7 +141,7 @@ function nodeList({ world, caller, node: viewer }: Call): unknown {
   }));
 }
 
-/** A made-up fingerprint for nodes whose certificate is not known: stable, and different for every node. */
+/** A synthetic fingerprint for nodes whose certificate is unknown: stable, and different for every node. */
 function fingerprintOf(world: World, name: string): string {
   const known = world.spec.nodes.find((node) => node.name === name)?.fingerprint;
   if (known !== undefined) return known;
@@ -157,7 +157,7 @@ function clusterTasks({ world, caller, node: viewer }: Call): unknown {
   return visibleTasks(world, caller)
     .slice(0, 25 * world.nodes.all().length)
     .map((task) => {
-      // For a task that died with its node, the other nodes go on showing what they heard when it started.
+      // For a task whose node failed, the other nodes keep showing the state from when it started.
       if (task.exitstatus === 'unexpected status' && !online.has(task.node)) return taskEntry(task, true);
       const running = world.tasks.isRunning(task);
       return { ...taskEntry(task, running), saved: running ? '0' : '1' };

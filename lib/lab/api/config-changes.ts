@@ -29,14 +29,16 @@ export function changesOf(params: Params): Changes {
   return { keys, description };
 }
 
-/** Throws if the caller has read an older config. */
+/** Throws if the caller's digest belongs to an outdated config. */
 export function demandDigest(params: Params, text: string): void {
   const digest = params.text('digest');
   if (digest !== undefined && digest !== digestOf(text))
     throw new ApiError(500, 'detected modified configuration - file changed by other user? Try again.');
 }
 
-/** Returns a check that demands a privilege for a guest. A privilege on the guest's pool is enough (Proxmox's source). */
+/**
+ * Returns a check that requires a privilege on a guest. A privilege on the guest's pool is enough (Proxmox's source).
+ */
 export function demandOf({ world, caller }: Call, vmid: number): (privilege: string) => void {
   const pool = world.attached.pools.get(vmid);
   return (privilege) => {
@@ -45,7 +47,7 @@ export function demandOf({ world, caller }: Call, vmid: number): (privilege: str
   };
 }
 
-/** Does the work of a task within a call: a failure of the task becomes an error of the call with the same text. */
+/** Runs a task's work inside an API call, converting a TaskFailure to an ApiError with the same message. */
 export async function asApiResult<T>(work: Promise<T>): Promise<T> {
   try {
     return await work;
@@ -54,7 +56,7 @@ export async function asApiResult<T>(work: Promise<T>): Promise<T> {
   }
 }
 
-/** Demands SDN.Use for every bridge that a network card is moved to, and for the one that it leaves (Proxmox's source). */
+/** Requires SDN.Use for both the old and the new bridge of every changed network interface (Proxmox's source). */
 export function demandChangedBridges(
   { world, caller }: Call,
   values: ReadonlyMap<string, string>,

@@ -1,4 +1,4 @@
-/** The nodes' API daemons: which requests reach them, how they answer, and what a hung one does when it goes on. */
+/** The nodes' API daemons: which requests reach them, how they respond, and what a hung daemon does when it resumes. */
 import type { NodeState } from '../cluster/node-state.ts';
 import { LabUnreachable, type LabRequest, type LabResponse } from '../types.ts';
 import type { World } from '../world.ts';
@@ -6,12 +6,12 @@ import { ApiError, dataResponse, errorResponse, requestParameters } from './http
 import { carryOut, isLogin, logIn } from './routes.ts';
 
 const API = '/api2/json';
-/** How long Proxmox delays the answer to a failed login. */
+/** How long Proxmox delays the response to a failed login. */
 const AUTH_DELAY_MS = 3_000;
 
 /**
- * Answers a request that arrives at a node. `onIt`: a program on that node asks, so no network is needed. Rejects with
- * LabUnreachable.
+ * Handles a request that arrives at a node. `onIt`: the request comes from a program on that node, so it needs no
+ * network. Rejects with LabUnreachable.
  */
 export async function serve(
   world: World,
@@ -24,7 +24,7 @@ export async function serve(
     world.backlog.push({ node, work: () => respond(world, node, request) });
   if (wasHung) throw new LabUnreachable(node, 'timeout');
   const response = await respond(world, node, request);
-  // The node may have died while it was answering. Then nobody can say whether the call was carried out.
+  // The node may have failed while handling the request. The client then cannot know whether the call took effect.
   const { power, network, hung } = world.nodes.get(node);
   if (power === 'off' || (network === 'cut' && !onIt) || hung) throw new LabUnreachable(node, 'timeout');
   return response;
@@ -38,7 +38,7 @@ function reach({ nodes }: World, name: string, onIt: boolean): NodeState {
   return node;
 }
 
-/** Takes the requests that a node got while it hung, so that they are carried out only once. */
+/** Removes and returns the requests that a node received while hung, so that each is processed only once. */
 export function takeBacklog({ backlog }: World, node: string): (() => Promise<unknown>)[] {
   const mine = backlog.filter((entry) => entry.node === node).map((entry) => entry.work);
   backlog.splice(0, backlog.length, ...backlog.filter((entry) => entry.node !== node));
@@ -46,8 +46,8 @@ export function takeBacklog({ backlog }: World, node: string): (() => Promise<un
 }
 
 /**
- * A stopped daemon that goes on reads the requests waiting in its sockets and carries them out, though nobody waits for the
- * answers any more (follows from how sockets work; unmeasured).
+ * A stopped daemon that resumes processes the requests queued in its sockets, even though the clients no longer wait
+ * for the responses (follows from how sockets work; unmeasured).
  */
 export function catchUp(world: World, node: string): void {
   for (const work of takeBacklog(world, node))

@@ -67,7 +67,7 @@ async function create(call: Call): Promise<unknown> {
   return null;
 }
 
-/** Removes a rule. For a rule that doesn't exist, this succeeds too. */
+/** Removes a rule. Also succeeds if the rule does not exist. */
 async function remove(call: Call): Promise<unknown> {
   await writable(call, 'delete ha rule', 'ha');
   call.world.ha.rules.delete(call.params.must('rule'));

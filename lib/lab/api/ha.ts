@@ -193,7 +193,7 @@ function arm({ world }: Call): unknown {
   return null;
 }
 
-/** Fields that 9.1 has added. */
+/** Fields added in 9.1. */
 function fencing({ disarmed }: World['ha'], node: string): Record<string, unknown> {
   const common = { id: 'fencing', type: 'fencing', node };
   return disarmed === null

@@ -1,7 +1,7 @@
 import type { LabRequest, LabResponse } from '../types.ts';
 
 /**
- * An answer with a status other than 200. `reason` becomes the reason phrase and, unless the error is `bare`, the message in
+ * A response with a status other than 200. `reason` becomes the reason phrase and, depending on `body`, the message in
  * the body.
  */
 export class ApiError extends Error {
@@ -22,12 +22,12 @@ export class ApiError extends Error {
   }
 }
 
-/** A 400 with one text for each wrong parameter. */
+/** A 400 with one message for each invalid parameter. */
 export function parameterError(errors: Readonly<Record<string, string>>): ApiError {
   return new ApiError(400, 'Parameter verification failed.', { errors });
 }
 
-/** A 403 in Proxmox's words. Without a path, it has no body. */
+/** A 403 with Proxmox's message. Without a path, the message has no details. */
 export function denied(path?: string, privileges?: string): ApiError {
   const where = path === undefined ? '' : ` (${path}, ${privileges ?? ''})`;
   return new ApiError(403, `Permission check failed${where}`);
@@ -42,7 +42,7 @@ export function dataResponse(data: unknown): LabResponse {
   return { status: 200, statusText: 'OK', headers: { ...HEADERS, 'content-type': JSON_TYPE }, body };
 }
 
-/** An answer with a list and the total number of entries. */
+/** A response with a list and the total number of entries. */
 export class Listing {
   readonly data: unknown;
   readonly total: number;
@@ -99,7 +99,7 @@ function jsonParameters(body: string, given: Map<string, string>): void {
   try {
     parsed = JSON.parse(body);
   } catch {
-    // Perl's parser names the offset where it gave up, which is usually the end of the text.
+    // Perl's parser reports the offset at which it failed, which is usually the end of the text.
     throw new ApiError(
       500,
       `malformed JSON string, neither tag, array, object, number, string or atom, at character offset ${body.length} (before "(end of string)") at /usr/share/perl5/PVE/APIServer/AnyEvent.pm line 917.`,

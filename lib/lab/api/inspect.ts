@@ -1,6 +1,6 @@
 /**
- * The cluster's settings: clocks, votes, replication. Unmeasured except for the stand-alone answer of
- * config/nodes: the rest follows the API schema or, where that says nothing (qdevice, replication), Proxmox's source.
+ * The cluster's settings: clocks, votes, replication. Unmeasured except for a stand-alone node's response to
+ * config/nodes. The rest follows the API schema or, where that is unspecific (qdevice, replication), Proxmox's source.
  */
 import { digestOf, parseConfig } from '../guests/config.ts';
 import { tagOptions } from '../guests/tags.ts';
@@ -33,7 +33,9 @@ function time({ world, node }: Call): unknown {
   return { timezone: world.spec.zone ?? 'UTC', time: now, localtime: now };
 }
 
-/** The snapshots in a guest's config, and the present state as the last entry (`snapstate` is from Proxmox's source). */
+/**
+ * The snapshots in a guest's config, with the current state as the last entry (`snapstate` is from Proxmox's source).
+ */
 function snapshots({ world, node, params }: Call): unknown {
   const text = world.cfs.read(node, params.vmid()) ?? '';
   const config = parseConfig(text);
@@ -51,7 +53,10 @@ function snapshots({ world, node, params }: Call): unknown {
   ];
 }
 
-/** The defaults of vzdump from /etc/vzdump.conf and the storage. Other values are only those that every recorded answer has (9.1). */
+/**
+ * The vzdump defaults from /etc/vzdump.conf and the storage, plus only those values that appear in every recorded
+ * response (9.1).
+ */
 function vzdumpDefaults({ world, node, caller, params }: Call): unknown {
   const storage = params.text('storage') ?? 'local';
   const path = `/storage/${storage}`;
@@ -83,7 +88,7 @@ function configNodes({ world }: Call): unknown {
   }));
 }
 
-/** The status that the node's corosync-qdevice reports; empty if the daemon has ended. */
+/** The status that the node's corosync-qdevice reports; empty if the daemon is not running. */
 function qdevice({ world, node }: Call): unknown {
   const device = world.spec.qdevice;
   if (device === undefined || !world.nodes.hearsDevice(node)) return {};
@@ -101,7 +106,7 @@ function replication({ world, caller }: Call): ReplicationJob[] {
   return replicationJobs(world).filter(({ guest }) => caller.may(`/vms/${guest}`, 'VM.Audit'));
 }
 
-/** Only a job's source lists it. Proxmox locks the cluster's job file for that, which takes quorum. */
+/** Only a job's source node lists the job. Proxmox locks the cluster's job file to do so, which requires quorum. */
 function replicationStatus(call: Call): unknown {
   const { world, node } = call;
   if (!world.nodes.quorate(node))

@@ -96,7 +96,7 @@ async function changeCt(call: Call): Promise<void> {
         storedNet(value, () => world.core.newMac()),
       );
   await guests.write(node, vmid, changedConfig(before.config, keys, description), world.tasks.newPid(node));
-  // The remains of an interrupted restore, once unlocked. The change is written all the same.
+  // An interrupted restore leaves such a config, once it is unlocked. The change is written despite the error.
   if (!values.has('rootfs')) throw new ApiError(500, "missing 'arch' - internal error");
   guests.reconfigured(node, vmid);
 }
@@ -127,7 +127,7 @@ function shutdown({ world, caller, node, params }: Call): unknown {
 
 function reboot({ world, caller, node, params }: Call): unknown {
   const vmid = params.vmid();
-  // Proxmox says VM here, but CT elsewhere.
+  // Proxmox's message uses VM here, but CT elsewhere.
   if (world.guests.copy(node, vmid) === undefined) throw new ApiError(500, `VM ${vmid} not running`);
   return spawnReboot(world, { node, vmid, owner: caller.id }).upid;
 }

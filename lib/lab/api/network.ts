@@ -33,7 +33,7 @@ function vnets({ world, caller }: Call): unknown {
 }
 
 /**
- * Lists the bridges. Anybody may ask; bridges for which the caller has neither SDN.Audit nor SDN.Use are left out (PVE's
+ * Lists the bridges. Any caller is allowed, but sees only the bridges on which it has SDN.Audit or SDN.Use (PVE's
  * source; unmeasured).
  */
 function network({ world, node, params, caller }: Call): unknown {

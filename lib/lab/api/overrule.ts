@@ -1,10 +1,12 @@
-/** `overrule-shutdown`, the parameter with which a stop first ends running shutdowns, for guests of both kinds. */
+/**
+ * The `overrule-shutdown` parameter, which makes a stop abort running shutdown tasks first. For both kinds of guests.
+ */
 import { parameterError } from './http.ts';
 import type { Call } from './route.ts';
 
 /**
- * Whose shutdowns the stop ends: the caller's own (measured on virtual machines) and, with Sys.Modify on the node, anybody's
- * (unmeasured). Throws for a guest under HA (Proxmox's source).
+ * Selects the shutdown tasks that the stop aborts: the caller's own (measured on VMs) and, with Sys.Modify on the node,
+ * all others (unmeasured). Throws for an HA-managed guest (Proxmox's source).
  */
 export function overruledBy({ world, caller, node, params }: Call): ((owner: string) => boolean) | undefined {
   if (!params.flag('overrule-shutdown')) return undefined;

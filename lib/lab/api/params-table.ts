@@ -1,6 +1,6 @@
 import { VM_PARAMETERS } from './params-table-vm.ts';
 
-/** The parameters that a backup job has when it is made and when it is changed. */
+/** The parameters for creating and updating a backup job. */
 const JOB = `
     all:bool bwlimit:int(0,) comment:str<512 compress:enum(0|1|gzip|lzo|zstd)
     dow^starttime:pve-day-of-week-list dumpdir:str enabled:bool exclude:pve-vmid-list
@@ -14,10 +14,10 @@ const JOB = `
     stop:bool stopwait:int(0,) storage:pve-storage-id tmpdir:str vmid:pve-vmid-list zstd:int`;
 
 /**
- * The parameters of every endpoint that the lab has, taken from the API schema of Proxmox VE 9.1: `name:type`. A `!` after the
- * name: required. `@9`: unknown to 8.4 (Proxmox's release notes; unmeasured). `^storage`: allowed only together with storage.
- * Types: int(min,max), num(min,max), bool, list, enum(a|b), props (a property string such as net0's), or a format of Proxmox;
- * `<N` is the greatest length. `net[n]` stands for net0, net1, …
+ * The parameters of every lab endpoint, taken from the API schema of Proxmox VE 9.1, as `name:type`. `!` after the
+ * name: required. `@9`: not in 8.4 (Proxmox's release notes; unmeasured). `^storage`: allowed only together with
+ * storage. Types: int(min,max), num(min,max), bool, list, enum(a|b), props (a property string such as net0's), or a
+ * Proxmox format name; `<N` is the maximum length. `net[n]` stands for net0, net1, …
  */
 export const PARAMETERS: Readonly<Record<string, string>> = {
   ...VM_PARAMETERS,

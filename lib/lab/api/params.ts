@@ -52,8 +52,8 @@ export class Params {
 const rulesOf = new Map<string, readonly Rule[]>();
 
 /**
- * Checks `given` against the endpoint's description in that major version of Proxmox VE. Throws a 400 that names every wrong
- * parameter.
+ * Validates `given` against the endpoint's description in that major version of Proxmox VE. Throws a 400 that lists
+ * every invalid parameter.
  */
 export function verify(endpoint: string, given: ReadonlyMap<string, string>, major: number): Params {
   const rules = parsedRules(endpoint).filter((rule) => rule.since <= major);
@@ -212,7 +212,7 @@ const PROPERTIES: Readonly<
       readonly keys: readonly string[];
       readonly must: readonly string[];
       readonly main?: string;
-      /** Keys that can stand in place of the main key and give a second value with it: `virtio=BC:24:11:…`. */
+      /** Keys that can replace the main key and carry a second value: `virtio=BC:24:11:…`. */
       readonly instead?: readonly string[];
     }
   >

@@ -1,4 +1,6 @@
-/** PUT and POST of a VM's config: both make the same checks and the same change, PUT at once, POST as a task. */
+/**
+ * PUT and POST of a VM's config. Both run the same checks and make the same change: PUT synchronously, POST as a task.
+ */
 import { changedConfig } from '../guests/config.ts';
 import { storedVmNet } from '../guests/create-vm.ts';
 import type { Waiter } from '../guests/config-locks.ts';
@@ -15,7 +17,7 @@ import {
 import { ApiError } from './http.ts';
 import type { Call } from './route.ts';
 
-/** The keys that a running VM applies at once. All others wait for its next start. */
+/** The keys that a running VM applies immediately. All others are pending until its next start. */
 const AT_ONCE =
   /^(?:name|tags|onboot|protection|startup|template|lock|hookscript|net\d+|(?:ide|sata|scsi|virtio)\d+)$/;
 

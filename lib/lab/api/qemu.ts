@@ -20,7 +20,7 @@ const SILENCE_MS = 3_000;
 const VM = '/nodes/{node}/qemu/{vmid}';
 const POWER = ['/vms/{vmid}', 'VM.PowerMgmt'] as const;
 const AUDIT = ['/vms/{vmid}', 'VM.Audit'] as const;
-/** Any of these privileges is enough to make the call; each key then demands its own. */
+/** Any of these privileges permits the call; each key then requires its own privilege. */
 const CHANGE = [
   '/vms/{vmid}',
   ...'Disk CDROM CPU Memory Network HWType Options Cloudinit'.split(' ').map((what) => `VM.Config.${what}`),
@@ -84,7 +84,7 @@ function postConfig(call: Call): unknown {
 async function current({ world, node, params }: Call): Promise<unknown> {
   const vmid = params.vmid();
   world.guests.config(node, vmid, 'qemu');
-  // Proxmox waits for a QEMU that does not answer, and then calls it running.
+  // Proxmox waits for an unresponsive QEMU process, and then reports it as running.
   if (world.guests.copy(node, vmid)?.hangs === true) await world.core.sleep(SILENCE_MS);
   return { ...vmStatus(world, node, vmid), ...vmDetails(world, node, vmid), ha: managedAs(world, vmid) };
 }
@@ -120,7 +120,7 @@ function reboot({ world, caller, node, params }: Call): unknown {
   return spawnReboot(world, { node, vmid, owner: caller.id }, patience).upid;
 }
 
-/** Starts a task that ends at once and changes a guest whose process goes on. */
+/** Starts a short task that changes a guest's state while its QEMU process keeps running. */
 function atOnce(call: Call, type: string, work: (vmid: number) => void): string {
   const { world, caller, node, params } = call;
   const vmid = params.vmid();

@@ -2,11 +2,11 @@ import type { Caller } from './auth.ts';
 import type { Params } from './params.ts';
 import type { World } from '../world.ts';
 
-/** A checked call, on the node that answers it. */
+/** A validated call, on the node that handles it. */
 export interface Call {
   readonly world: World;
   readonly caller: Caller;
-  /** The node that carries out the call. If the path names none, it is the node that the call reached. */
+  /** The node that executes the call. If the path contains no node, this is the node that received the request. */
   readonly node: string;
   readonly params: Params;
 }
@@ -14,7 +14,7 @@ export interface Call {
 export interface Route {
   /** `GET /nodes/{node}/lxc`. It is also the key of the parameters' description. */
   readonly endpoint: string;
-  /** Privileges, one of which is enough, that Proxmox demands before it looks at the parameters. */
+  /** Proxmox requires at least one of these privileges before it validates the parameters. */
   readonly demands?: readonly [path: string, ...privileges: string[]];
   /** The first major version of Proxmox VE that has the route. Default: all versions have it. */
   readonly since?: number;

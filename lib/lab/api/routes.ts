@@ -84,13 +84,16 @@ export function isLogin({ method, path }: Request): boolean {
   return path === '/access/ticket' && (method === 'GET' || method === 'POST');
 }
 
-/** Answers a login. `GET` exists only for login pages and returns nothing. */
+/** Handles a login. `GET` exists only for login pages and returns nothing. */
 export function logIn(world: World, { method, path, given }: Request): unknown {
   const params = verify(`${method} ${path}`, given, majorOf(world));
   return method === 'GET' ? null : world.auth.logIn(params);
 }
 
-/** Carries out a request that reached `arrival`: checks the privileges, finds the right node, then checks the parameters. */
+/**
+ * Executes a request that reached `arrival`: checks the privileges, finds the target node, then validates the
+ * parameters.
+ */
 export async function carryOut(
   world: World,
   caller: Caller,
@@ -100,7 +103,7 @@ export async function carryOut(
   const target = /^\/+nodes\/([^/]+)\/./.exec(request.path)?.[1];
   const matched = matchRoute(request.method, request.path);
   if (matched === null || (matched.route.since ?? 0) > majorOf(world)) {
-    // Only the right node answers that a path below it is unknown.
+    // Only the target node can report that a path below it is unknown.
     if (target !== undefined && world.nodes.find(target) !== undefined) await reach(world, arrival, target);
     throw new ApiError(501, `Method '${request.method} ${request.path}' not implemented`);
   }
@@ -108,7 +111,7 @@ export async function carryOut(
   if (route.demands !== undefined) {
     const [path, ...names] = route.demands;
     const privileges = namesIn(majorOf(world), names);
-    // A privilege on a guest's pool also holds for the guest.
+    // A privilege on a guest's pool also applies to the guest.
     const pool = world.attached.pools.get(Number(fromPath.get('vmid') ?? 0));
     if (pool === undefined || !caller.mayAny(`/pool/${pool}`, privileges))
       caller.demand(
@@ -125,7 +128,7 @@ export async function carryOut(
         500,
         `hostname lookup '${node}' failed - failed to get address info for: ${node}: Name or service not known`,
       );
-    // A hung node carries out the writes that it has accepted once it goes on, even if nobody waits for the answers.
+    // When a hung node resumes, it executes the writes that it accepted, even if the clients no longer wait.
     if (world.nodes.get(node).hung && request.method !== 'GET')
       world.backlog.push({ node, work: () => carryOut(world, caller, node, request) });
     await reach(world, arrival, node);

@@ -125,8 +125,8 @@ function log(call: Call): unknown {
 }
 
 /**
- * How often Proxmox checks, once a second, whether a stopped worker has ended before it kills the worker (Proxmox's source; the
- * first check is measured).
+ * How many times Proxmox checks, once per second, whether a stopped worker has exited before it kills the worker
+ * (Proxmox's source; the first check is measured).
  */
 const STOP_POLLS = 5;
 

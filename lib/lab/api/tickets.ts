@@ -1,6 +1,6 @@
 /**
- * Users who log in. Refusals are as recorded (recordings, 06). unmeasured: the answer to a good password, whose fields follow
- * the schema, and the rules for tickets below, which follow Proxmox's code and documentation.
+ * Password logins. The rejections are as recorded (recordings, 06). Unmeasured: the response to a correct password,
+ * whose fields follow the schema, and the ticket rules below, which follow Proxmox's code and documentation.
  */
 import type { Caller } from './auth.ts';
 import type { Core } from '../core.ts';
@@ -9,7 +9,7 @@ import type { Params } from './params.ts';
 import type { UserSpec } from '../spec.ts';
 
 const LIFE_MS = 7_200_000;
-/** Part of every secret that the lab makes up, so that a leaked one is recognised anywhere. */
+/** Part of every secret that the lab generates, so that a leaked secret can be detected anywhere. */
 const MARK = 'LabTicket';
 
 interface User {
@@ -62,7 +62,7 @@ export class Tickets {
     };
   }
 
-  /** Returns the caller with this ticket. Writes also need the token against forged requests. Throws 401. */
+  /** Returns the caller for this ticket. Writes also require the CSRF token. Throws a 401. */
   verify(ticket: string, method: string, csrf: string | undefined): Caller {
     const name = this.#holds(ticket);
     const user = name === null ? undefined : this.#users.get(name);
@@ -79,7 +79,7 @@ export class Tickets {
     return issued === undefined || this.#core.since(issued.at) >= LIFE_MS ? null : issued.user;
   }
 
-  /** Whether a write is allowed. Any of the user's CSRF tokens will do, not only the one that came with the ticket. */
+  /** Whether a write is allowed. Any of the user's CSRF tokens is accepted, not only the one issued with the ticket. */
   #mayWrite(name: string, csrf: string | undefined): boolean {
     return [...this.#issued].some(
       ([ticket, issued]) => issued.csrf === csrf && issued.user === name && this.#holds(ticket) !== null,

@@ -1,4 +1,4 @@
-/** What the lab's storages hold: backups, disks and templates. */
+/** The content of the lab's storages: backups, disks and templates. */
 import { isPbs, isShared, isSubvolume } from '../storage/types.ts';
 import { archiveOwner, archiveVmid, badVolume } from '../storage/names.ts';
 import type { Caller } from './auth.ts';
@@ -45,7 +45,7 @@ async function content({ world, caller, node, params }: Call): Promise<unknown> 
     const used = owner !== null && (world.cfs.read(owner, disk.vmid) ?? '').includes(disk.volid);
     const kind = used ? KINDS[world.guests.kindOf(disk.vmid)].content : 'images';
     const pool = world.attached.pools.get(disk.vmid);
-    // Callers without the right get a shorter list and no error, whether or not they asked for that guest.
+    // Callers without the privilege get a shorter list and no error, whether or not they asked for that guest.
     const shown =
       caller.may(`/storage/${storage.id}`, 'Datastore.Allocate') ||
       (caller.may(`/storage/${storage.id}`, 'Datastore.Audit') &&
@@ -109,8 +109,8 @@ function archiveEntry(archive: Archive, zone?: string): Record<string, unknown> 
 }
 
 /**
- * The time of a file as PVE reads it from the file's name, which has local time. The hour that comes twice in autumn is read as
- * the first one (Perl's timelocal).
+ * The time that PVE parses from a file name, which contains local time. The ambiguous hour at the end of daylight
+ * saving time is read as its first occurrence (Perl's timelocal).
  */
 function readAgain(at: number, zone = 'UTC'): number {
   if (zone === 'UTC') return at;
@@ -119,10 +119,13 @@ function readAgain(at: number, zone = 'UTC'): number {
   return clock.format(at) === clock.format(at - HOUR_MS) ? at - HOUR_MS : at;
 }
 
-/** Formatters by time zone, kept because creating one is slow. */
+/** Formatters by time zone, cached because creating one is slow. */
 const clocks = new Map<string, Intl.DateTimeFormat>();
 
-/** The entry that PVE makes from a snapshot on the server: only the first line of its notes, and size 1 if there is no manifest. */
+/**
+ * The entry that PVE builds from a snapshot on the server: only the first line of its notes, and size 1 if there is no
+ * manifest.
+ */
 function snapshotEntry(archive: Archive): Record<string, unknown> {
   const { verification, encrypted, unfinished } = archive;
   const upid = `UPID:${archive.storage}:00000A01:0001E240:00000001:6B035792:verify:${archive.storage}:root@pam:`;
@@ -147,14 +150,14 @@ function mayRead(caller: Caller, storage: string, vmid: number): boolean {
   );
 }
 
-/** Demands access to one archive, in Proxmox's order: first to the storage, then to the container. */
+/** Requires access to one archive, in Proxmox's order: first to the storage, then to the guest. */
 export function demandArchive(caller: Caller, storage: string, vmid: number): void {
   if (caller.may(`/storage/${storage}`, 'Datastore.Allocate')) return;
   caller.demand(`/storage/${storage}`, 'Datastore.AllocateSpace');
   caller.demand(`/vms/${vmid}`, 'VM.Backup');
 }
 
-/** The volume id of a call, whose name may leave out the storage. */
+/** The volume ID of a call, whose `volume` parameter may omit the storage. */
 function volumeOf({ params }: Call): { storage: string; volid: string } {
   const storage = params.must('storage');
   const volume = params.must('volume');
@@ -210,7 +213,7 @@ async function change(call: Call): Promise<unknown> {
   return null;
 }
 
-/** Throws if a guest already has as many protected backups on the storage as it may have (PVE's source; unmeasured). */
+/** Throws if a guest has reached the storage's limit of protected backups (PVE's source; unmeasured). */
 function demandProtectable({ world, caller }: Call, archive: Archive): void {
   const { storage, vmid } = archive;
   const unlimited = caller.may(`/storage/${storage}`, 'Datastore.Allocate');

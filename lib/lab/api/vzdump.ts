@@ -33,7 +33,7 @@ function backup({ world, caller, node, params }: Call): unknown {
   if (params.has('bwlimit')) caller.demand('/', 'Sys.Modify');
   if (params.has('prune-backups')) caller.demand(`/storage/${storage}`, 'Datastore.Allocate');
   const vmids = list === undefined ? world.cfs.list(node) : splitList(list).map(Number);
-  // The trap: if all guests are on other nodes, there is nothing to do here, and the task succeeds.
+  // Pitfall: if all guests are on other nodes, the call backs up nothing and still succeeds.
   const mine = vmids.filter((vmid) => [null, node].includes(world.cfs.find(vmid)));
   if (mine.length === 0) return 'OK';
   const options = params

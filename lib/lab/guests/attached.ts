@@ -9,8 +9,9 @@ export interface AclEntry {
 }
 
 /**
- * Everything besides the config that names a guest by its vmid: permissions, its pool, its firewall file. Removing the guest
- * removes all of this, and with `purge` its jobs, too; a restore over the guest keeps it (Proxmox's source; unmeasured).
+ * Everything other than the config that refers to a guest by its vmid: permissions, pool membership and firewall file.
+ * Deleting the guest removes all of these, and with `purge` also its jobs. Restoring over the guest keeps them
+ * (Proxmox's source; unmeasured).
  */
 export class Attached {
   readonly acl: AclEntry[] = [];

@@ -7,15 +7,15 @@ const TIMES = {
   /** How long an operation waits for the lock. */
   patience: 10_000,
   /**
-   * How long after the end of a QEMU its cleanup asks for the lock, and how long the cleanup holds the lock if the VM runs
-   * again by then.
+   * `cleanup`: from the exit of QEMU until its cleanup requests the lock. `rerun`: how long the cleanup holds the lock
+   * if the VM is running again by then.
    */
   cleanup: 2_000,
   rerun: 30_000,
   look: 1_000,
 } as const;
 
-/** Who waits for the lock: a worker, or a call, which has no log and can't be stopped. */
+/** A lock waiter: a worker, or an API call, which has no log and cannot be stopped. */
 export type Waiter = Pick<Worker, 'wait' | 'log'>;
 
 export const CALL: Waiter = {
@@ -24,8 +24,8 @@ export const CALL: Waiter = {
 };
 
 /**
- * The locks of the guests' config files. Starting, stopping or changing a guest holds its lock; a shutdown holds it until the
- * guest is down or the timeout is over. It is unrelated to the `lock` in the config.
+ * The locks on the guests' config files. Starting, stopping or changing a guest holds its lock; a shutdown holds it
+ * until the guest is down or the timeout expires. They are unrelated to the `lock` key in the config.
  */
 export class ConfigLocks {
   readonly #core: Core;
@@ -38,7 +38,7 @@ export class ConfigLocks {
     this.#fileOf = fileOf;
   }
 
-  /** Does `work` under the lock. Throws TaskFailure if the lock isn't free within ten seconds. */
+  /** Runs `work` under the lock. Throws TaskFailure if the lock is not free within ten seconds. */
   async under<T>(waiter: Waiter, node: string, vmid: number, work: () => Promise<T>): Promise<T> {
     const key = `${node}/${vmid}`;
     if (this.#held.has(key)) {
@@ -70,8 +70,8 @@ export class ConfigLocks {
   }
 
   /**
-   * Proxmox's cleanup after the end of a QEMU. If the VM runs again by then, the cleanup waits in vain for the new QEMU to end,
-   * and holds the lock all that time.
+   * Proxmox's cleanup after QEMU exits. If the VM is running again by then, the cleanup waits for the new QEMU process
+   * to exit, and holds the lock for the whole wait.
    */
   cleanUp(node: string, vmid: number, runs: () => boolean): void {
     const key = `${node}/${vmid}`;
@@ -79,7 +79,7 @@ export class ConfigLocks {
       this.#ask(key, () => {
         const held = this.#held.get(key);
         const release = (): void => {
-          // The node may have lost power meanwhile, and the lock with it.
+          // The node may have lost power meanwhile, which drops the lock.
           if (this.#held.get(key) === held) this.#release(key);
         };
         const wait = (leftMs: number): void => {
@@ -91,7 +91,7 @@ export class ConfigLocks {
     });
   }
 
-  /** Power loss: all locks and waiters of the node are gone. */
+  /** Power loss: drops all the node's locks and waiters. */
   nodeLost(node: string): void {
     for (const key of this.#held.keys()) if (key.startsWith(`${node}/`)) this.#held.delete(key);
   }

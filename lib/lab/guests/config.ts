@@ -21,7 +21,7 @@ const INTEGERS: Readonly<Record<Kind, ReadonlySet<string>>> = {
   ),
 };
 
-/** The key of the lines in the file that hold the API's `env`, one for each of its NUL-separated values. */
+/** The config file key for the API's `env`, with one line for each of its NUL-separated values. */
 const ENVIRONMENT = 'lxc.environment.runtime';
 
 const PENDING = '[PENDING]';
@@ -101,8 +101,8 @@ export function digestOf(text: string): string {
 }
 
 /**
- * The config as GET …/config returns it: a VM's includes its pending changes, unless the call asks only for the values that
- * apply `now`.
+ * The config as GET …/config returns it. A VM's config includes its pending changes, unless `now` requests only the
+ * current values.
  */
 export function configForApi(
   kind: Kind,
@@ -165,12 +165,12 @@ export function netKeys(config: GuestConfig): string[] {
   return [...config.values.keys()].filter((key) => /^net\d+$/.test(key)).toSorted();
 }
 
-/** The MAC address in a net0: a container has `hwaddr=…`, a VM has it after the card's model, `virtio=…`. */
+/** The MAC address in a net0 value: `hwaddr=…` for a container, and after the NIC model (`virtio=…`) for a VM. */
 export function macIn(net: ReadonlyMap<string, string>): string | null {
   return [...net.values()].find((value) => /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/i.test(value)) ?? null;
 }
 
-/** The MiB in `256M` or `8G`. */
+/** Converts `256M` or `8G` to MiB. */
 export function sizeMiB(text: string | undefined): number {
   const match = /^(\d+(?:\.\d+)?)([KMGT]?)$/.exec(text ?? '');
   if (match?.[1] === undefined) return 0;

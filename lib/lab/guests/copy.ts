@@ -11,11 +11,11 @@ export interface LabCopy {
   readonly kind: Kind;
   readonly pid: number;
   readonly startedAt: number;
-  /** When its system began to boot. A VM that is reset keeps its process. */
+  /** When the guest's OS started to boot. A VM that is reset keeps its process. */
   readonly bootedAt: number;
   /**
-   * For a VM: when it is `paused`, started only for a backup (`prelaunch`), or has no room for its writes (`io-error`), it has
-   * a process, but its guest does nothing.
+   * A VM that is `paused`, started only for a backup (`prelaunch`) or out of disk space (`io-error`) has a process, but
+   * its guest is not executing.
    */
   readonly state: 'running' | 'paused' | 'prelaunch' | 'io-error';
   readonly hostname: string;
@@ -23,15 +23,18 @@ export interface LabCopy {
   readonly linkDown: boolean;
   readonly disk: Disk | null;
   readonly memoryMiB: number;
-  /** For a VM: its network cards are in their own network namespace, with a carrier and away from all bridges. */
+  /** For a VM: its network interfaces are in a separate network namespace, with a carrier but on no bridge. */
   readonly apart?: true;
-  /** QEMU does not answer. The guest stands still, and nobody can tell. */
+  /** QEMU is not responding. The guest is frozen, but its status does not show that. */
   readonly hangs: boolean;
-  /** For a VM: the programs that its agent has run, by pid; `at`: when. */
+  /** For a VM: the programs that its agent has run, by pid. `at`: the start time. */
   readonly programs: Map<number, Ended & { readonly at: number }>;
 }
 
-/** The network link of a copy. It is up if any card is still connected, because one is enough to disturb others (recorded on 9.1). */
+/**
+ * The network link of a copy. It is up if any interface is still connected, because one is enough to cause a conflict
+ * (recorded on 9.1).
+ */
 export function linkOf(config: GuestConfig): Pick<LabCopy, 'mac' | 'linkDown'> {
   const nets = netKeys(config).map((key) => parseProperties(config.values.get(key) ?? ''));
   return {

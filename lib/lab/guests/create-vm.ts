@@ -10,7 +10,7 @@ import { demandTags } from './tags.ts';
 import { isDrive } from './vm-disks.ts';
 import { demandKey } from './vm-privileges.ts';
 
-/** A checked request to restore a VM, from a POST to …/qemu with an archive. */
+/** A validated request to restore a VM, from a POST to …/qemu with an archive. */
 export interface RestoreVmRequest {
   readonly node: string;
   readonly vmid: number;
@@ -21,7 +21,7 @@ export interface RestoreVmRequest {
   readonly live: boolean;
   readonly start: boolean;
   readonly pool: string | undefined;
-  /** KiB/s, 0 without limit. */
+  /** KiB/s; 0: unlimited. */
   readonly bwlimit: number;
   /** The config keys of the call, without `description`. */
   readonly given: ReadonlyMap<string, string>;
@@ -35,8 +35,8 @@ export const NOT_CONFIG = new Set(
 );
 
 /**
- * Checks a restore in Proxmox's order, and throws Proxmox's errors. Afterwards the vmid is taken by an empty config, which has
- * no lock and which a failed restore leaves behind.
+ * Validates a restore in Proxmox's order, and throws Proxmox's errors. Afterwards an empty, unlocked config reserves
+ * the vmid. A failed restore leaves that config behind.
  */
 export function checkRestoreVm(world: World, caller: Caller, node: string, params: Params): RestoreVmRequest {
   const { cfs, guests, nodes, storages } = world;
@@ -95,7 +95,7 @@ export function checkRestoreVm(world: World, caller: Caller, node: string, param
   };
 }
 
-/** net0 in its stored form, `virtio=BC:24:11:…,bridge=vmbr0`. A card without a MAC address gets one. */
+/** net0 in its stored form, `virtio=BC:24:11:…,bridge=vmbr0`. An interface without a MAC address gets one. */
 export function storedVmNet(value: string, newMac: () => string): string {
   const [first = '', ...rest] = value.split(',');
   const [model = '', mac = newMac()] = first.split('=');
@@ -103,8 +103,8 @@ export function storedVmNet(value: string, newMac: () => string): string {
 }
 
 /**
- * The config of the restored VM: the archive's, with the parameters and the new `drives` in place of the old values. `unique`
- * gives every card a new MAC, but a net0 of the call wins over that, too.
+ * The config of the restored VM: the archived config, overridden by the call's parameters and the new `drives`.
+ * `unique` gives every interface a new MAC, but a net0 in the call takes precedence.
  */
 export function restoredVmConfig(
   archived: GuestConfig,

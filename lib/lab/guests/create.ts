@@ -14,7 +14,7 @@ import { TaskFailure } from '../tasks.ts';
 import { majorOf } from '../release.ts';
 import type { World } from '../world.ts';
 
-/** A checked request to create or restore a container, from a POST to …/lxc. */
+/** A validated request to create or restore a container, from a POST to …/lxc. */
 export interface CreateRequest {
   readonly node: string;
   readonly vmid: number;
@@ -46,7 +46,7 @@ export function privilegeOf(key: string): string {
   return 'VM.Config.Options';
 }
 
-/** Checks a create or restore in Proxmox's order, and throws Proxmox's errors. */
+/** Validates a create or restore request in Proxmox's order, and throws Proxmox's errors. */
 export function checkCreate(world: World, caller: Caller, node: string, params: Params): CreateRequest {
   const { cfs, guests, nodes, storages } = world;
   const vmid = params.vmid();
@@ -107,7 +107,7 @@ export function takenBy({ guests }: World, vmid: number, owner: string): string 
   return `${KINDS[guests.kindOf(vmid)].word} ${vmid} already exists on node '${owner}'`;
 }
 
-/** Demands access to the archive: to its storage, and to the guest that it was made from. */
+/** Requires access to the archive: to its storage, and to the guest that it was created from. */
 export function checkArchiveAccess(
   world: World,
   caller: Caller,
@@ -130,7 +130,7 @@ export function checkArchiveAccess(
   world.storages.demand(storageId, node);
 }
 
-/** Demands SDN.Use for every named bridge. */
+/** Requires SDN.Use for every bridge in `values`. */
 export function demandBridges(world: World, caller: Caller, values: ReadonlyMap<string, string>): void {
   for (const bridge of bridgesOf(values)) caller.demand(bridgePath(world, bridge), 'SDN.Use');
 }
@@ -164,7 +164,7 @@ export function storedNet(value: string, newMac: () => string): string {
   return formatNet(parts);
 }
 
-/** The config of the restored container: the archive's, with the parameters and the new disk in place of the old values. */
+/** The config of the restored container: the archived config, overridden by the call's parameters and the new disk. */
 export function restoredConfig(
   archived: GuestConfig,
   request: CreateRequest,

@@ -10,7 +10,7 @@ import type { TaskFailure, Worker } from '../tasks.ts';
 import type { World } from '../world.ts';
 import type { CreateRequest } from './create.ts';
 
-/** How much of the data that a restore has written Linux may still hold in memory. */
+/** How much of the data written by a restore may still be in the Linux page cache. */
 const UNWRITTEN_MIB = 1024;
 
 interface Extraction {
@@ -20,8 +20,8 @@ interface Extraction {
 }
 
 /**
- * Extracts an archive. Throws the error that breaks it off. A stopped extraction ends only when all written data is on the
- * disk, since the disk can't be unmounted before.
+ * Extracts an archive, or throws the error that aborts the extraction. A stopped extraction ends only when all written
+ * data is flushed, because the disk cannot be unmounted earlier.
  */
 export async function extract(
   world: World,
@@ -65,12 +65,12 @@ export async function extract(
   worker.log(`Total bytes read: ${bytes} (${amount(usedMiB)}, ${amount(usedMiB / seconds)}/s)`);
 }
 
-/** How long a backup server's client waits for a silent server (its source). */
+/** How long the backup client waits for an unresponsive server (from the client's source). */
 const PATIENCE_MS = 13 * 60_000;
 
 /**
- * Returns the client's error if the server goes away during the restore; for a silent server, only after a long time. Null: the
- * connection holds.
+ * Returns the client's error if the server is lost during the restore, or null if the connection stays up. For an
+ * unresponsive server, the error comes only after `PATIENCE_MS`.
  */
 export async function connectionLost(
   { storages, core }: World,
@@ -87,7 +87,7 @@ export async function connectionLost(
     : null;
 }
 
-/** Errors of a snapshot for this restore. On a node that reads wrongly, the checksum differs. */
+/** The snapshot's errors for this restore. On a node that corrupts reads, the checksum does not match. */
 function snapshotProblems({ storages }: World, { node }: CreateRequest, archive: Archive): string[] {
   const trouble =
     archive.chunk ?? (archive.truncated !== false ? 'missing' : storages.misreads(node) ? 'corrupt' : null);

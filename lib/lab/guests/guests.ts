@@ -17,7 +17,7 @@ interface Beginning {
   /** Default: now. */
   readonly at?: number;
   readonly state?: LabCopy['state'];
-  /** A hibernated system goes on where it stopped. */
+  /** The guest resumes from hibernation instead of booting. */
   readonly resumed?: boolean;
 }
 
@@ -26,7 +26,7 @@ export class Guests {
   readonly #world: World;
   readonly #copies = new Map<string, LabCopy>();
   readonly #broken = new Set<string>();
-  /** Network namespaces of VMs, by node and vmid. They stay after the VM has ended. */
+  /** Network namespaces of VMs, by node and vmid. They persist after the VM stops. */
   readonly namespaces = new Set<string>();
   readonly starts: Starts;
 
@@ -55,7 +55,7 @@ export class Guests {
     return { text, config: parseConfig(text) };
   }
 
-  /** The config for a worker, which fails with TaskFailure. */
+  /** The config on that node, for a worker. Throws TaskFailure if there is none. */
   workerConfig(node: string, vmid: number, kind = this.kindOf(vmid)): GuestConfig {
     const text = this.#world.cfs.read(node, vmid, kind);
     if (text === null) throw new TaskFailure(missingConfig(node, vmid, kind));
@@ -72,7 +72,7 @@ export class Guests {
   ): Promise<void> {
     const { nodes, cfs } = this.#world;
     await nodes.settled(node);
-    // The node may have died while the write was blocked. Then nothing is written.
+    // If the node failed while the write was blocked, nothing is written.
     if (nodes.get(node).power === 'off') throw new TaskFailure('power lost');
     if (!nodes.quorate(node))
       throw new TaskFailure(
@@ -88,7 +88,10 @@ export class Guests {
     await this.write(node, vmid, changedConfig(config, new Map([['lock', lock]])), pid);
   }
 
-  /** How long a clean shutdown of a guest takes, if its specification says so. Copies have another vmid, and so no such value. */
+  /**
+   * How long a clean shutdown of the guest takes, if its specification sets that. Restored copies have another vmid,
+   * and therefore no such value.
+   */
   shutdownMs(vmid: number): number | undefined {
     const seconds = guestsOf(this.#world.spec).find((guest) => guest.vmid === vmid)?.shutdownSeconds;
     return seconds === undefined ? undefined : seconds * 1000;
@@ -125,14 +128,14 @@ export class Guests {
     this.#announce(this.copy(node, vmid));
   }
 
-  /** Adds or replaces a copy as it is given, for a guest that does not boot, such as a migrated VM. */
+  /** Adds or replaces a copy unchanged, for a guest that does not boot, such as a migrated VM. */
   put(copy: LabCopy): void {
     this.#world.statd.note();
     this.#copies.set(`${copy.node}/${copy.vmid}`, copy);
     this.changed();
   }
 
-  /** Stops VMs that have no room for their writes, until somebody resumes them (`werror=enospc`, QEMU's source). */
+  /** Pauses VMs whose storage has no free space, until they are resumed (`werror=enospc`, QEMU's source). */
   stall(): void {
     const { storages } = this.#world;
     for (const { node, vmid, kind, state, disk } of this.copies())
@@ -140,7 +143,7 @@ export class Guests {
         this.setState(node, vmid, 'io-error', 'stands still: no room on its disk');
   }
 
-  /** Reports a booting copy: now, and again when its services answer. */
+  /** Reports a booting copy to the listeners: now, and again when its services start responding. */
   #announce(copy: LabCopy | undefined): void {
     const { core } = this.#world;
     this.changed();
@@ -158,7 +161,7 @@ export class Guests {
     return this.#world.storages.disk(volumeIn(config.values.get('rootfs') ?? drive), node);
   }
 
-  /** Removes a copy that has ended. */
+  /** Removes a copy that has stopped. */
   ended(node: string, vmid: number, how: string): void {
     const copy = this.copy(node, vmid);
     if (copy === undefined) return;
@@ -183,7 +186,7 @@ export class Guests {
     this.#announce(copy);
   }
 
-  /** QEMU stops answering, as on a storage that is gone. */
+  /** Makes QEMU stop responding, as when its storage is lost. */
   hang(node: string, vmid: number): void {
     const copy = this.copy(node, vmid);
     if (copy === undefined) return;
@@ -192,7 +195,7 @@ export class Guests {
     this.changed();
   }
 
-  /** Takes a VM's network cards off their bridges, as root does. */
+  /** Detaches a VM's network interfaces from their bridges, as root would. */
   setApart(copy: LabCopy): void {
     if (copy.apart === true) return;
     this.#copies.set(`${copy.node}/${copy.vmid}`, { ...copy, apart: true });
@@ -200,7 +203,7 @@ export class Guests {
     this.#world.core.event(`${copy.node}: network of VM ${copy.vmid} (${copy.hostname}) set apart`);
   }
 
-  /** Presses the reset button: the system boots again, the process goes on. */
+  /** Resets a VM: the guest reboots, and the QEMU process keeps running. */
   reset(node: string, vmid: number, owner: string): void {
     const copy = this.copy(node, vmid);
     if (copy === undefined) return;
@@ -209,7 +212,7 @@ export class Guests {
     this.#announce(copy);
   }
 
-  /** Whether a copy's system is up. */
+  /** Whether a copy's OS has finished booting. */
   isBooted({ state, hangs, bootedAt, disk }: LabCopy): boolean {
     const seconds = disk?.content.system?.bootSeconds ?? 0;
     return state === 'running' && !hangs && this.#world.core.since(bootedAt) >= seconds * 1000;
@@ -219,7 +222,7 @@ export class Guests {
     return copy.disk?.content.system?.agent === true && this.isBooted(copy);
   }
 
-  /** Applies the changed config of a running copy: its link changes at once. */
+  /** Applies a config change to a running copy. Its link state changes immediately. */
   reconfigured(node: string, vmid: number): void {
     const copy = this.copy(node, vmid);
     const text = this.#world.cfs.read(node, vmid);
@@ -228,7 +231,7 @@ export class Guests {
     this.changed();
   }
 
-  /** Power loss: all copies on the node are gone at once. */
+  /** Power loss: removes all copies on the node immediately. */
   nodeLost(node: string): void {
     for (const copy of this.copies()) if (copy.node === node) this.#copies.delete(`${node}/${copy.vmid}`);
     this.starts.nodeLost(node);
@@ -264,7 +267,10 @@ export class Guests {
     });
   }
 
-  /** The services that answer inside a copy's own network, whoever reaches it; null: the copy isn't running. */
+  /**
+   * The services that respond inside a copy's network, whether or not it is reachable from outside; null: the copy is
+   * not running.
+   */
   inside(node: string, vmid: number): readonly ServiceSpec[] | null {
     const copy = this.copy(node, vmid);
     if (copy === undefined || copy.state === 'prelaunch') return null;

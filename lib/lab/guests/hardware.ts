@@ -1,11 +1,11 @@
-/** What a VM needs from its node's hardware in order to start. The checks and their texts are from Proxmox's source. */
+/** The node hardware that a VM needs in order to start. The checks and their messages are from Proxmox's source. */
 import { guestsOf, type MappingSpec } from '../spec.ts';
 import { TaskFailure } from '../tasks.ts';
 import type { World } from '../world.ts';
 import { parseConfig, parseProperties, type GuestConfig } from './config.ts';
 
 const MIB = 1_048_576;
-/** The memory that the node's own system uses. */
+/** The memory that the node's OS uses. */
 const SYSTEM_MIB = 1024;
 const KINDS = { hostpci: 'pci', usb: 'usb', virtiofs: 'dir' } as const;
 
@@ -20,7 +20,10 @@ export function swapBytesOf({ spec }: World, node: string): number {
   return (spec.nodes.find(({ name }) => name === node)?.swapMiB ?? 0) * MIB;
 }
 
-/** The cluster's mappings: those of the specification, and on every node those that only its guests name. */
+/**
+ * The cluster's mappings: those in the specification, plus those that only guest configs refer to, which exist on every
+ * node.
+ */
 export function mappingsOf({ spec }: World): Mapping[] {
   const nodes = spec.nodes.map(({ name }) => name);
   const named = guestsOf(spec).flatMap(({ config = {} }) => mappingsIn(Object.entries(config)));
@@ -33,7 +36,7 @@ export function mappingsOf({ spec }: World): Mapping[] {
     });
 }
 
-/** Ends the task if the node lacks the processors, devices, directories or memory that the VM needs. */
+/** Fails the task if the node lacks the processors, devices, directories or memory that the VM needs. */
 export function demandHardware(world: World, node: string, { values }: GuestConfig): void {
   const cpus = cpusOf(world, node);
   // `vcpus` does not lower the number that Proxmox compares.

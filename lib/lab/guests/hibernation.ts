@@ -1,4 +1,7 @@
-/** Hibernated VMs: the memory is on a disk, and the VM is stopped and locked for everything but its next start. Measured on 9.2. */
+/**
+ * VM hibernation: the memory is saved to a disk, and the VM is stopped and locked against everything but its next
+ * start. Measured on 9.2.
+ */
 import { logStamp } from '../storage/names.ts';
 import { TaskFailure } from '../tasks.ts';
 import type { Worker } from '../tasks.ts';
@@ -8,7 +11,7 @@ import type { Place } from './power-driver.ts';
 
 const SAVING_MS = 4_000;
 
-/** Writes the memory of a running VM to a disk, and ends its QEMU. */
+/** Saves the memory of a running VM to a disk, and stops its QEMU process. */
 export async function saveState(
   { core, guests, storages }: World,
   worker: Worker,
@@ -33,7 +36,7 @@ export async function saveState(
   guests.ended(node, vmid, `hibernated by ${owner}`);
 }
 
-/** Removes the hibernation from a VM's config, and the disk with its memory, which has been read back. */
+/** Removes the hibernation state from a VM's config, and deletes the state disk, which has already been loaded. */
 export function withoutState({ storages }: World, node: string, config: GuestConfig): GuestConfig {
   storages.removeDisk(config.values.get('vmstate') ?? '', node);
   return changedConfig(

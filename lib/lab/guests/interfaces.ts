@@ -20,7 +20,7 @@ const LOOPBACK = {
 export function interfaces({ world, node, params }: Call): unknown {
   const vmid = params.vmid();
   const { config } = world.guests.config(node, vmid, 'lxc');
-  // A stopped container has no network to look at (unmeasured: from PVE's source).
+  // A stopped container has no interfaces to list (unmeasured: from PVE's source).
   if (world.guests.copy(node, vmid) === undefined) return null;
   const nets = netKeys(config).map((key) => parseProperties(config.values.get(key) ?? ''));
   return [LOOPBACK, ...nets.map((net) => interfaceOf(world, net))];
@@ -57,7 +57,7 @@ function addressesOf(
   ];
 }
 
-/** The address that DHCP gives to a MAC, on whichever copy the MAC is. */
+/** The address that DHCP assigns to a MAC, whichever copy has that MAC. */
 function leaseOf(world: World, mac: string): string | undefined {
   return world.spec.containers.find(
     (guest) => (guest.mac ?? macOf(guest.vmid)).toUpperCase() === mac.toUpperCase(),

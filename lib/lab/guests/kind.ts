@@ -1,4 +1,4 @@
-/** The two kinds of guests, and Proxmox's names for things of each kind. */
+/** The two kinds of guests, and Proxmox's naming for each kind. */
 export type Kind = 'lxc' | 'qemu';
 
 export const KINDS = {
@@ -16,7 +16,7 @@ export function configPath(kind: Kind, node: string, vmid: number): string {
   return `nodes/${node}/${KINDS[kind].folder}/${vmid}.conf`;
 }
 
-/** The file that a start, a stop or a change of a guest holds locked. */
+/** The lock file that is held while a guest is started, stopped or changed. */
 export function lockFile(kind: Kind, vmid: number): string {
   return kind === 'lxc' ? `/run/lock/lxc/pve-config-${vmid}.lock` : `/var/lock/qemu-server/lock-${vmid}.conf`;
 }

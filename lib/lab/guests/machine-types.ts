@@ -1,9 +1,9 @@
-/** The machine types that a node's QEMU knows. */
+/** The machine types that a node's QEMU supports. */
 import { TaskFailure } from '../tasks.ts';
 import type { World } from '../world.ts';
 
 const QEMU = '10.2.2';
-/** The oldest version that the lab's nodes know. */
+/** The oldest version that the lab's nodes support. */
 const OLDEST = 6;
 
 /** `10.2.2` */
@@ -11,12 +11,12 @@ export function qemuOf({ spec }: World, node: string): string {
   return spec.nodes.find(({ name }) => name === node)?.qemu ?? QEMU;
 }
 
-/** `pc-i440fx-10.2`, which a VM without its own version gets. */
+/** `pc-i440fx-10.2`: the default for a VM without a pinned machine version. */
 export function newestMachine(world: World, node: string): string {
   return `pc-i440fx-${qemuOf(world, node).split('.').slice(0, 2).join('.')}`;
 }
 
-/** Ends the task if a VM's machine is newer than the node's QEMU. */
+/** Fails the task if a VM's machine type is newer than the node's QEMU. */
 export function demandMachine(world: World, node: string, value: string): void {
   const [, name = '', version = '0'] = /\b(pc-(?:i440fx|q35)-(\d+\.\d+))/.exec(value) ?? [];
   const qemu = qemuOf(world, node);

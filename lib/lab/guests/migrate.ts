@@ -22,11 +22,11 @@ export interface Migration {
   readonly vmid: number;
   readonly from: string;
   readonly to: string;
-  /** A running container may be shut down for it. */
+  /** Allows a running container to be shut down for the migration. */
   readonly restart: boolean;
 }
 
-/** The work of a `vzmigrate` or `qmigrate` task. If the source fails meanwhile, `lock: migrate` stays. */
+/** The worker of a `vzmigrate` or `qmigrate` task. If the source node fails meanwhile, `lock: migrate` remains. */
 export async function runMigration(world: World, worker: Worker, migration: Migration): Promise<void> {
   try {
     await world.locks.under(worker, migration.from, migration.vmid, () => prepare(world, migration));
@@ -112,7 +112,7 @@ async function startIncoming(
   worker.log(`starting VM ${vmid} on remote node '${to}'`);
   const { pid } = tasks.spawn(to, 'qmstart', String(vmid), ROOT, (start) => start.sleep(TIMES.incomingStart));
   guests.put({ ...source, node: to, pid, startedAt: core.now(), state: 'prelaunch' });
-  // Such a QEMU exits when its source is gone.
+  // The incoming QEMU process exits when its source is lost.
   core.after(TIMES.incomingStart + copyMs + TIMES.cleanup, () => {
     if (guests.copy(to, vmid)?.pid === pid && world.cfs.find(vmid) === from) guests.ended(to, vmid, '');
   });

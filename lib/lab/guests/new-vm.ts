@@ -1,4 +1,4 @@
-/** Makes a virtual machine with new, empty disks: `scsi0: local:0.01`. Measured on 9.2; the errors come from Proxmox's source. */
+/** Creates a VM with new, empty disks: `scsi0: local:0.01`. Measured on 9.2; the errors come from Proxmox's source. */
 import type { Caller } from '../api/auth.ts';
 import { ApiError, parameterError } from '../api/http.ts';
 import type { Params } from '../api/params.ts';
@@ -15,7 +15,7 @@ import { demandKey } from './vm-privileges.ts';
 
 const MAKING_MS = 500;
 const NEW_DISK = /^([^:/\s]+):(\d+(?:\.\d+)?)$/;
-/** Nothing is installed on it, so nobody hears the power button. */
+/** No OS is installed, so nothing handles the power button. */
 const EMPTY = { services: [], usedMiB: 1, system: { ignoresPowerButton: true } };
 
 interface NewVmRequest {
@@ -26,7 +26,7 @@ interface NewVmRequest {
   readonly description: string;
 }
 
-/** Checks a POST to …/qemu without an archive. Afterwards the vmid is taken by a locked config. */
+/** Validates a POST to …/qemu without an archive. Afterwards a locked config reserves the vmid. */
 export function checkNewVm(world: World, caller: Caller, node: string, params: Params): NewVmRequest {
   const { cfs, nodes, storages } = world;
   const vmid = params.vmid();
@@ -54,7 +54,7 @@ export function checkNewVm(world: World, caller: Caller, node: string, params: P
   return { node, vmid, pool, given: normalised(given), description: params.text('description') ?? '' };
 }
 
-/** The worker. If it fails, it leaves nothing; if it is killed, the locked config and the disks. */
+/** The worker that creates the VM. A failure leaves nothing behind; a kill leaves the locked config and the disks. */
 export async function runNewVm(world: World, worker: Worker, request: NewVmRequest): Promise<void> {
   const { core, guests, storages, cfs } = world;
   const { node, vmid, pool, given, description } = request;

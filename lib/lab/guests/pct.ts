@@ -1,4 +1,4 @@
-/** `pct restore` as root on a node of the lab. It makes the same checks and runs the same worker as the API does for root@pam. */
+/** `pct restore` as root on a lab node. It runs the same checks and the same worker as the API does for root@pam. */
 import { Caller } from '../api/auth.ts';
 import { checkCreate } from './create.ts';
 import { ApiError } from '../api/http.ts';
@@ -17,7 +17,10 @@ const ROOT = new Caller({ id: 'root@pam', privileges: { '/': ['*'] } });
 /** Perl's `exit(-1)`. */
 const FAILED = 255;
 
-/** Runs the command to its end. It may be refused before there is a task. Unmeasured: the texts are those of the API. */
+/**
+ * Runs the command to completion. It may be rejected before a task exists. Unmeasured: the messages are those of the
+ * API.
+ */
 export async function pct(world: World, node: string, args: readonly string[]): Promise<PctEnd> {
   try {
     const params = verify('POST /nodes/{node}/lxc', parsed(node, args), majorOf(world));

@@ -1,4 +1,4 @@
-/** Rights on a guest that is made in a pool. */
+/** Privileges for a guest that is created in a pool. */
 import type { Caller } from '../api/auth.ts';
 import { ApiError } from '../api/http.ts';
 import type { Params } from '../api/params.ts';

@@ -9,14 +9,17 @@ export interface Place {
   readonly vmid: number;
 }
 
-/** `seconds`: how long to wait for the guest before it is stopped, unless `force` is false. Default: that of its kind. */
+/**
+ * `seconds`: how long to wait for the shutdown before the guest is stopped, unless `force` is false. The default
+ * depends on the guest's kind.
+ */
 export interface ShutdownTimeout {
   readonly seconds?: number | undefined;
   readonly force?: boolean;
 }
 
 export interface Stop extends Place {
-  /** Whose running shutdowns it ends first. Default: nobody's. */
+  /** Selects, by owner, the running shutdown tasks that the stop aborts first. Default: none. */
   readonly overrules?: ((owner: string) => boolean) | undefined;
 }
 
@@ -27,7 +30,7 @@ export interface PowerDriver {
   shutdown(world: World, worker: Worker, place: Place, who: string, patience: ShutdownTimeout): Promise<void>;
 }
 
-/** Ends the guest's running shutdowns that a stop overrules. */
+/** Aborts the guest's running shutdown tasks that a stop overrules. */
 export function endShutdowns(
   { tasks }: World,
   worker: Worker,
@@ -39,7 +42,7 @@ export function endShutdowns(
   if (ended.length > 0) worker.log(`overruled ${type} tasks: ${ended.map(({ upid }) => upid).join(', ')}`);
 }
 
-/** Ends the task if a network card needs a bridge that the node does not have. */
+/** Fails the task if a network interface needs a bridge that the node does not have. */
 export function demandBridgesHere(world: World, node: string, config: GuestConfig): void {
   for (const key of netKeys(config)) {
     const bridge = parseProperties(config.values.get(key) ?? '').get('bridge');

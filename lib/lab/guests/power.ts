@@ -44,7 +44,7 @@ export function spawnReboot(world: World, order: Order, patience: ShutdownTimeou
   });
 }
 
-/** Stops a guest that the HA manager doesn't want to run. A VM is first asked to shut down, and has a minute for it. */
+/** Stops a guest on behalf of the HA manager. A VM is first asked to shut down, with a one-minute timeout. */
 export function spawnHaStop(world: World, place: Place): Task {
   return world.guests.kindOf(place.vmid) === 'lxc'
     ? spawnStop(world, { ...place, owner: 'root@pam', who: 'HA' })

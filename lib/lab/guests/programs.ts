@@ -1,7 +1,7 @@
-/** The few programs of the lab's VMs that their guest agent can run. Like many small systems, they have no curl. */
+/** The few programs that the guest agent can run in the lab's VMs. Like many minimal systems, they have no curl. */
 import type { ServiceSpec } from '../spec.ts';
 
-/** The end of a program. */
+/** The result of a program. */
 export interface Ended {
   readonly exitcode: number;
   readonly out: string;
@@ -9,7 +9,7 @@ export interface Ended {
 }
 
 interface Inside {
-  /** The services that answer inside the guest, without the broken ones. */
+  /** The services that respond inside the guest, excluding broken ones. */
   readonly services: readonly ServiceSpec[];
   readonly linkDown: boolean;
 }

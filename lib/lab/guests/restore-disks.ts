@@ -1,4 +1,7 @@
-/** The disks of a restored container: as its archive describes them or, if the call names any, all as the call says. */
+/**
+ * The disks of a restored container: as described in its archive or, if the call specifies any, entirely as in the
+ * call.
+ */
 import type { Caller } from '../api/auth.ts';
 import { parseConfig, parseProperties, sizeMiB } from './config.ts';
 import type { GuestConfig } from './config.ts';
@@ -16,7 +19,7 @@ interface NewVolume {
 
 export interface MountPlan {
   readonly volumes: readonly NewVolume[];
-  /** Mounted paths of the node itself, which are set last. */
+  /** Mounts of paths on the node, which are set last. */
   readonly paths: ReadonlyMap<string, string>;
 }
 
@@ -40,7 +43,7 @@ function rank(key: string): number {
   return key === 'rootfs' ? -1 : Number(key.slice(2));
 }
 
-/** Checks the given mount points before there is a task, with Proxmox's errors. Texts of its source; unmeasured. */
+/** Validates the given mount points before a task exists. The error messages are from Proxmox's source; unmeasured. */
 export function checkGivenMounts(caller: Caller, given: ReadonlyMap<string, string>): void {
   const mounts = givenMounts(given);
   for (const [, value] of mounts)
@@ -58,8 +61,8 @@ function kindOf(value: string): string {
 }
 
 /**
- * Plans the disks of a restore. Throws TaskFailure in Proxmox's own words (from its source; unmeasured except for the size of
- * the root disk).
+ * Plans the disks of a restore. Throws TaskFailure with Proxmox's messages (from its source; unmeasured except for the
+ * size of the root disk).
  */
 export function planMounts(caller: Caller, request: CreateRequest, archive: string): MountPlan {
   const failed = (why: string): TaskFailure =>

@@ -1,6 +1,6 @@
 /**
- * The worker that restores a VM. It destroys things in the same order as Proxmox and leaves the same things behind, dangers
- * included. Measured on 9.2.
+ * The worker that restores a VM. It deletes data in the same order as Proxmox and leaves the same remnants, including
+ * the dangerous ones. Measured on 9.2.
  */
 import { isSaved } from '../storage/archived.ts';
 import { isDirectory, isPbs, isThick } from '../storage/types.ts';
@@ -20,12 +20,12 @@ import { readSnapshot } from './pbs-images.ts';
 import { readFile, type Source } from './vma.ts';
 
 /**
- * The config while the disks are being written, which stays if the restore breaks off. It has no lock and no disk, and the VM
- * can be started.
+ * The config while the disks are being written, which remains if the restore is interrupted. It has no lock and no
+ * disk, and the VM can be started.
  */
 const BARE: GuestConfig = { description: '', values: new Map([['memory', '128']]) };
 
-/** The config while the disks come from a backup server (Proxmox's source). */
+/** The config while the disks are being read from a backup server (Proxmox's source). */
 const LOCKED = changedConfig(BARE, new Map([['lock', 'create']]));
 
 export async function runRestoreVm(
@@ -107,7 +107,10 @@ async function restore(
   core.event(`${node}: VM ${vmid} (${config.values.get('name') ?? ''}) restored from ${request.archive}`);
 }
 
-/** Refuses settings that only root may restore, and bridges that the caller may not use. The existing VM is untouched then. */
+/**
+ * Rejects settings that only root may restore, and bridges that the caller may not use. The existing VM is still
+ * untouched at this point.
+ */
 function checkArchived(
   world: World,
   caller: Caller,
@@ -127,7 +130,7 @@ function checkArchived(
   }
 }
 
-/** The storage for a disk: the call's, else the old one, else `local`. */
+/** The storage for a disk: the one in the call, otherwise the original one, otherwise `local`. */
 function targetOf({ storages }: World, request: RestoreVmRequest, source: Source, volid: string): string {
   const [was = ''] = volid.split(':', 1);
   const there = storages.on(request.node).some(({ id }) => id === was);
@@ -137,7 +140,10 @@ function targetOf({ storages }: World, request: RestoreVmRequest, source: Source
   return id;
 }
 
-/** Creates the new disks, and returns the new values of the config's drives; null: the backup left out this disk. */
+/**
+ * Creates the new disks, and returns the new values of the config's drives; null: the disk was excluded from the
+ * backup.
+ */
 function makeDrives(
   world: World,
   worker: Worker,
@@ -169,7 +175,7 @@ function makeDrives(
   return { made, drives };
 }
 
-/** The storage for cloud-init's image, which is created anew. Other CD-ROMs stay as they are. */
+/** The storage for the cloud-init image, which is recreated. Other CD-ROMs are unchanged. */
 function cloudInitStorage({ storage }: RestoreVmRequest, value: string): string | undefined {
   return isCloudInit(value) ? (storage ?? volumeIn(value).split(':', 1)[0]) : undefined;
 }
@@ -180,7 +186,10 @@ function contentFor(archive: Archive, archived: GuestConfig, key: string): Disk[
     : { identity: archive.content.identity, services: [], usedMiB: 1 };
 }
 
-/** With force, deletes the old disks as soon as the header has been read. Those that the archive doesn't have stay (Proxmox's source). */
+/**
+ * With force, deletes the old disks as soon as the header has been read. Disks that are not in the archive are kept
+ * (Proxmox's source).
+ */
 function removeOld(
   { storages }: World,
   worker: Worker,
@@ -190,7 +199,7 @@ function removeOld(
 ): void {
   for (const [key, value] of disksOf(old)) {
     const volid = volumeIn(value);
-    // The config was moved here and names a disk of another node: harmless.
+    // The config was moved here and refers to a disk on another node, which is harmless.
     if (replaced.has(key) && !storages.removeDisk(volid, node))
       worker.log(`disk image '${storages.pathOf(volid)}' does not exist`);
   }
@@ -232,7 +241,7 @@ function makeDisk(
   return disk;
 }
 
-/** Turns the lines of disks that the backup left out into comments, since the copy doesn't have them. */
+/** Comments out the disks that were excluded from the backup, since the copy does not have them. */
 function withMissing(archived: GuestConfig, drives: ReadonlyMap<string, string | null>): GuestConfig {
   const missing = [...drives].filter(([, value]) => value === null).map(([key]) => key);
   const lines = missing.map((key) => `${key}: ${archived.values.get(key) ?? ''}\n`);

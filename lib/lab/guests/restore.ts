@@ -13,13 +13,13 @@ import type { Worker } from '../tasks.ts';
 import { configCommand, pbsTrouble } from '../storage/pbs.ts';
 import type { World } from '../world.ts';
 
-/** The content of a mount point that no backup fills. */
+/** The content of a mount point that is not restored from a backup. */
 const NOTHING = { services: [], usedMiB: 1 };
 const EMPTY: GuestConfig = { description: '', values: new Map() };
 
 /**
- * The worker that restores a container. It destroys things in the same order as Proxmox, dangers included (PROXMOX.md, “What
- * can cost you data”).
+ * The worker that restores a container. It deletes data in the same order as Proxmox, with the same risks (PROXMOX.md,
+ * “What can cost you data”).
  */
 export async function runRestore(
   world: World,
@@ -229,7 +229,8 @@ function destroyOld(
   for (const [, value] of mountsOf(old)) {
     const volid = parseProperties(value).get('');
     if (volid === undefined || volid === '' || volid.startsWith('/')) continue;
-    // The config was moved here and names a volume of another node. The new volume got the same name, and is deleted as "old".
+    // The config was moved here and refers to a volume on another node. The new volume got the same name, and is
+    // deleted as "old".
     const sameName = made.some((disk) => disk.volid === volid);
     if (sameName) worker.log(`disk image '${storages.pathOf(volid)}' does not exist`);
     storages.removeDisk(volid, node);

@@ -3,7 +3,7 @@ import { parseProperties, type GuestConfig } from './config.ts';
 import { demandBridgesHere, endShutdowns, type PowerDriver } from './power-driver.ts';
 import { TaskFailure } from '../tasks.ts';
 
-/** Measured on the genuine cluster, in milliseconds. */
+/** Measured on a real cluster, in milliseconds. */
 const TIMES = { stop: 1_900, shutdown: 3_000 } as const;
 
 export const containers: PowerDriver = {
@@ -31,7 +31,7 @@ export const containers: PowerDriver = {
     endShutdowns(world, worker, place, 'vzshutdown');
     return locks.under(worker, node, vmid, async () => {
       checkLock(guests.workerConfig(node, vmid));
-      // Somebody was faster while this waited for the lock.
+      // Another task stopped the container while this one waited for the lock.
       if (guests.copy(node, vmid) === undefined) return;
       await worker.sleep(TIMES.stop);
       guests.ended(node, vmid, `stopped by ${who}`);
@@ -59,7 +59,7 @@ export const containers: PowerDriver = {
   },
 };
 
-/** Ends the task if the config is locked. */
+/** Fails the task if the config is locked. */
 function checkLock(config: GuestConfig): void {
   const lock = config.values.get('lock');
   if (lock !== undefined) throw new TaskFailure(`CT is locked (${lock})`);

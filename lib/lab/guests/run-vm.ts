@@ -1,4 +1,4 @@
-/** Starts and stops a virtual machine inside a worker. Measured on 9.2; the texts are Proxmox's. */
+/** Starts and stops a VM inside a worker. Measured on 9.2; the messages are Proxmox's. */
 import { withPending, type GuestConfig } from './config.ts';
 import { demandHardware } from './hardware.ts';
 import { withoutState } from './hibernation.ts';
@@ -12,9 +12,9 @@ import type { World } from '../world.ts';
 const TIMES = {
   stop: 1_500,
   shutdown: 3_000,
-  /** How long a shutdown waits for a configured but silent agent. */
+  /** How long a shutdown waits for an agent that is configured but not responding. */
   silentAgent: 3_000,
-  /** How long it takes to stop a QEMU that does not answer. */
+  /** How long it takes to stop an unresponsive QEMU process. */
   hungStop: 72_000,
   hungShutdown: 10_000,
 } as const;
@@ -28,7 +28,7 @@ export const vms: PowerDriver = {
         throw new TaskFailure("you can't start a vm if it's a template");
       const lock = config.values.get('lock');
       const copy = guests.copy(node, vmid);
-      // The trap: a QEMU that runs only for a backup starts its guest despite the lock.
+      // Pitfall: if QEMU is running only for a backup, this starts its guest despite the lock.
       if (copy !== undefined && lock === 'backup') {
         guests.setState(node, vmid, 'running', `started by ${who}`);
         return;
@@ -110,15 +110,15 @@ function configOf(guests: World['guests'], node: string, vmid: number): GuestCon
   }
 }
 
-/** Ends the task if the config is locked. */
+/** Fails the task if the config is locked. */
 function checkLock(config: GuestConfig): void {
   const lock = config.values.get('lock');
   if (lock !== undefined) throw new TaskFailure(`VM is locked (${lock})`);
 }
 
 /**
- * Ends the task if QEMU could not start on that node. A VM without any drive can start, but not one with a volume that the node
- * doesn't have; a missing CD-ROM is enough.
+ * Fails the task if QEMU could not start on that node. A VM without drives can start, but a VM with any volume that the
+ * node lacks cannot, even if it is only a CD-ROM.
  */
 export function demandStartable(world: World, node: string, config: GuestConfig): void {
   // Proxmox reads the snippets only when it generates cloud-init's image (its source).

@@ -1,4 +1,4 @@
-/** Root's shell on a node of the lab: the effect of the scripts in lib/shell/scripts.ts. */
+/** The root shell of a lab node: simulates the effects of the scripts in lib/shell/scripts.ts. */
 import { createHash } from 'node:crypto';
 import type { InGuestProbe, ShellCommand, ShellResult } from '../../model/runtime.ts';
 import { stopTask } from '../api/tasks.ts';
@@ -23,8 +23,8 @@ export type QuickOrder = Exclude<ShellCommand, { kind: 'pct' }>;
 export type QuickResult = Exclude<ShellResult, { kind: 'begun' }>;
 
 /**
- * Carries out an order. Writes wait while the membership changes, and fail without quorum (PROXMOX.md, “/etc/pve as a place for
- * state”).
+ * Executes a `QuickOrder`. Writes wait during a membership change, and fail without quorum (PROXMOX.md, “/etc/pve as a
+ * place for state”).
  */
 export async function carryOutOrder(world: World, node: string, order: QuickOrder): Promise<QuickResult> {
   const { cfs, core, guests, nodes } = world;
@@ -59,7 +59,7 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
     }
     case 'ask-boot': {
       const { bootedAt } = nodes.get(node);
-      // Measured on the clock, as `booted` is: in a faster lab, the node has not been up for longer.
+      // Unscaled clock time, like `booted`: the lab's speed does not increase the node's uptime.
       const up = Math.floor((core.now() - bootedAt) / 1000);
       return ended(0, `booted ${core.seconds() - up}\nup ${up}\nvotes ${votersOf(world)}`);
     }
@@ -167,7 +167,7 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
       if (copy?.kind !== 'qemu')
         return refuse(`VM ${order.vmid} does not run on ${node}, or has no network card`);
       guests.setApart(copy);
-      // The VM has its address only when its system is up.
+      // The VM has its address only after its OS has booted.
       if (!guests.isBooted(copy)) return ended(0, 'closed No route to host');
       return ended(0, answerOf(order.ask, guests.inside(node, order.vmid) ?? []));
     }
@@ -197,7 +197,7 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
   }
 }
 
-/** The voters besides the nodes, as in corosync's configuration. */
+/** The voting mode in the corosync configuration: nodes only, `two_node`, or with a QDevice. */
 function votersOf({ nodes, spec }: World): string {
   return nodes.device === null ? (spec.twoNode === true ? 'two-node' : 'nodes') : 'device';
 }
@@ -215,7 +215,7 @@ function withOnboot(text: string, { onboot, note }: Extract<QuickOrder, { kind: 
   ].join('\n');
 }
 
-/** The answer in the format of lib/shell/check-container-copy.ts. */
+/** The check result, in the format of lib/shell/check-container-copy.ts. */
 function answerOf(ask: InGuestProbe, services: readonly ServiceSpec[]): string {
   if (ask.how === 'exec') return `closed there is no ${ask.path}`;
   if (ask.how === 'ping') return 'open';

@@ -1,10 +1,10 @@
 import type { Worker } from '../tasks.ts';
 import type { World } from '../world.ts';
 
-/** Measured on the genuine cluster, in milliseconds. */
+/** Measured on a real cluster, in milliseconds. */
 const START_MS = 1_500;
 
-/** Containers that are just starting. */
+/** Tracks the containers that are starting. */
 export class Starts {
   readonly #world: Pick<World, 'core' | 'spec'>;
   readonly #starting = new Set<{ readonly node: string; readonly vmid: number; readonly since: number }>();
@@ -13,7 +13,7 @@ export class Starts {
     this.#world = world;
   }
 
-  /** Waits as long as a start takes. Meanwhile the node can't say whether that container is running. */
+  /** Waits for the duration of a start. Meanwhile the node cannot report whether that container is running. */
   async pass(worker: Worker, node: string, vmid: number): Promise<void> {
     const starting = { node, vmid, since: this.#world.core.now() };
     this.#starting.add(starting);
@@ -31,8 +31,8 @@ export class Starts {
   }
 
   /**
-   * Resolves when the node can say whether that container, or each of its containers, is running: not while one of them is
-   * starting (PROXMOX.md, “Power”).
+   * Resolves when the node can report the status of that container, or of all its containers. It cannot while one of
+   * them is starting (PROXMOX.md, “Power”).
    */
   async settled(node: string, vmid?: number): Promise<void> {
     const { core } = this.#world;

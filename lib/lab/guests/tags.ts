@@ -11,9 +11,9 @@ interface Known {
 }
 
 /**
- * Checks a change of tags. Some tags are reserved for administrators by the datacenter's options (recording 25 of 9.1): adding
- * or removing one of them needs Sys.Modify on `/`, unless everybody may set it. Without such options, everybody may set any
- * tag.
+ * Validates a tag change. The datacenter options can reserve tags for administrators (recording 25 of 9.1): adding or
+ * removing such a tag requires Sys.Modify on `/`, unless all users may set it. Without these options, any user may set
+ * any tag.
  */
 export function demandTags(world: Known, caller: Caller, before: string | undefined, after: string): void {
   if (caller.may('/', 'Sys.Modify')) return;
@@ -26,7 +26,7 @@ export function demandTags(world: Known, caller: Caller, before: string | undefi
       throw denied('/', `Sys.Modify for modifying tag '${tag}'`);
 }
 
-/** The tags that the options explicitly allow everybody. */
+/** The tags that the options explicitly allow for all users. */
 function openTags(world: Known): string[] {
   const { allow = 'free', list = [] } = world.spec.tagAccess ?? {};
   if (allow === 'none') return [];

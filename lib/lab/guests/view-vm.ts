@@ -1,4 +1,4 @@
-/** A virtual machine in its node's list, and the further fields of status/current. Measured on 9.2. */
+/** A VM's entry in its node's list, and the additional fields of status/current. Measured on 9.2. */
 import { parseConfig, parseProperties } from './config.ts';
 import { newestMachine, qemuOf } from './machine-types.ts';
 import type { LabCopy } from './copy.ts';
@@ -36,8 +36,8 @@ export function vmStatus(world: World, node: string, vmid: number): Record<strin
 }
 
 /**
- * The further fields of status/current. The status is `running` as long as there is a QEMU; only `qmpstatus` says whether a
- * guest runs in it. `agent` says that an agent is configured, not that it answers.
+ * The additional fields of status/current. The status is `running` as long as a QEMU process exists; only `qmpstatus`
+ * shows whether the guest is executing. `agent` means that an agent is configured, not that it responds.
  */
 export function vmDetails(world: World, node: string, vmid: number): Record<string, unknown> {
   const { values } = parseConfig(world.cfs.read(node, vmid) ?? '');
@@ -46,7 +46,7 @@ export function vmDetails(world: World, node: string, vmid: number): Record<stri
     qmpstatus: copy?.state ?? 'stopped',
     ...(hasAgent(values) ? { agent: 1 } : {}),
     ...(values.has('vga') ? { clipboard: null } : {}),
-    // A QEMU that hangs can't be asked for more.
+    // A hung QEMU process cannot be queried for these fields.
     ...(copy === undefined || copy.hangs
       ? {}
       : {
@@ -59,7 +59,7 @@ export function vmDetails(world: World, node: string, vmid: number): Record<stri
   };
 }
 
-/** A system that boots reads its disks. */
+/** A VM reads from its disks while it boots. */
 function readBytes({ core }: World, { bootedAt, disk }: LabCopy): number {
   const { bootSeconds = 0 } = disk?.content.system ?? {};
   return Math.min(core.since(bootedAt), bootSeconds * 1000) * BOOT_RATE;

@@ -46,10 +46,10 @@ export function guestFigures(world: World, node: string, vmid: number): GuestFig
     vmid,
     uptime,
     cpu: running ? 0.001 : 0,
-    // A VM uses all the memory that it may use, as far as its node can tell.
+    // From its node's point of view, a VM uses all its configured memory.
     mem: (copy?.memoryMiB ?? 0) * MIB,
     maxmem: Number(values.get('memory') ?? '512') * MIB,
-    // Nobody knows how much of its disk a VM uses.
+    // The node cannot see how much of its disk a VM uses.
     disk: running && kind === 'lxc' ? Math.round((copy.disk?.content.usedMiB ?? 0) * MIB) : 0,
     maxdisk: Math.floor(size),
     netin: running ? 70 * uptime : 0,
@@ -65,7 +65,7 @@ export function guestFigures(world: World, node: string, vmid: number): GuestFig
   };
 }
 
-/** The share of time that a guest waited for resources; 9 has added it. */
+/** The fraction of time that a guest waited for resources. Added in version 9. */
 export const NO_PRESSURE = Object.fromEntries(
   ['cpu', 'io', 'memory'].flatMap((what) => ['some', 'full'].map((how) => [`pressure${what}${how}`, '0.00'])),
 );

@@ -1,4 +1,4 @@
-/** The drives that a VM's config names. */
+/** The drives in a VM's config. */
 import { parseProperties, type GuestConfig } from './config.ts';
 
 const DRIVE = /^(?:(?:ide|sata|scsi|virtio)\d+|efidisk0|tpmstate0)$/;
@@ -12,7 +12,7 @@ export function isCdrom(value: string): boolean {
   return parseProperties(value).get('media') === 'cdrom';
 }
 
-/** Whether a drive is cloud-init's image, which Proxmox creates anew for each start. */
+/** Whether a drive is the cloud-init image, which Proxmox recreates at each start. */
 export function isCloudInit(value: string): boolean {
   return /[:/](?:vm-\d+-)?cloudinit(?:\.(?:raw|qcow2|vmdk))?$/.test(volumeIn(value));
 }
@@ -33,17 +33,17 @@ export function drivesOf({ values }: GuestConfig): [string, string][] {
   return [...values].filter(([key]) => isDrive(key)).toSorted(([a], [b]) => (a < b ? -1 : 1));
 }
 
-/** The drives that hold data, without CD-ROMs. */
+/** The data drives, excluding CD-ROMs. */
 export function disksOf(config: GuestConfig): [string, string][] {
   return drivesOf(config).filter(([, value]) => !isCdrom(value));
 }
 
-/** Whether a drive holds the state of UEFI or of the TPM. */
+/** Whether a drive stores UEFI or TPM state. */
 export function isFirmware(key: string): boolean {
   return key === 'efidisk0' || key === 'tpmstate0';
 }
 
-/** The boot disk, which in the lab holds the guest's identity. */
+/** The boot disk, which in the lab carries the guest's identity. */
 export function bootDisk(config: GuestConfig): [string, string] | undefined {
   const disks = disksOf(config).filter(([key]) => !isFirmware(key));
   const order = /order=([\w;]+)/.exec(config.values.get('boot') ?? '')?.[1]?.split(';') ?? [];

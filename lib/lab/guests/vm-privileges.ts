@@ -24,7 +24,7 @@ interface Change {
   readonly value: string;
 }
 
-/** Throws a 403, or Proxmox's error for keys that only root may change. `demand`: demands a privilege for this VM. */
+/** Throws a 403, or Proxmox's error for keys that only root may change. `demand` requires a privilege on this VM. */
 export function demandKey(caller: Caller, demand: (privilege: string) => void, { key, value }: Change): void {
   if (key === 'startup') return caller.demand('/', 'Sys.Modify');
   if (ROOT_ONLY.test(key)) {
@@ -40,8 +40,8 @@ export function demandKey(caller: Caller, demand: (privilege: string) => void, {
 }
 
 /**
- * The error for a device that the caller may not use. Only root@pam may name a device of the node itself, and not even root's
- * tokens. A device with a name in the cluster, or a folder that is shared with a guest, needs a privilege for that name
+ * The error for a device that the caller may not use. Only root@pam may pass through a host device directly; even
+ * root's tokens may not. A mapped device or a directory shared with a guest requires a privilege on its mapping
  * (Proxmox's source).
  */
 export function deviceProblem(caller: Caller, { key, value }: Change): ApiError | null {

@@ -1,4 +1,4 @@
-/** Reads a VM's archive from a file, with the tools' messages and the errors that break it off. */
+/** Reads a VM's archive from a file, with the tools' messages and the errors that abort the read. */
 import { Filling } from '../storage/filling.ts';
 import type { Archive, Disk } from '../storage/storage.ts';
 import { TaskAborted, TaskFailure } from '../tasks.ts';
@@ -15,7 +15,10 @@ export function headerProblem(path: string): string {
 }
 
 export interface Source {
-  /** Reads the header: the config, and the drives with their sizes in MiB. Until then nothing of an old VM is touched. */
+  /**
+   * Reads the header: the config, and the drives with their sizes in MiB. An existing VM is untouched until this
+   * completes.
+   */
   open(drives: readonly (readonly [key: string, mib: number])[]): Promise<void>;
   /** Writes the data to the new disks. */
   read(disks: readonly Disk[]): Promise<void>;
@@ -29,7 +32,7 @@ export function copySeconds({ spec }: World, { bwlimit }: RestoreVmRequest, { co
   return Math.max(0.5, content.usedMiB / Math.min(spec.throughputMiB ?? 100, limit));
 }
 
-/** If the command is stopped in the middle, fails with the command's own error. */
+/** Turns an abort of the task into the command's own error. */
 export async function interruptible<T>(work: Promise<T>, failed: Source['failed']): Promise<T> {
   try {
     return await work;

@@ -21,13 +21,13 @@ export interface VzdumpRequest {
   readonly remove: boolean;
   /** How many minutes to wait for another vzdump on the node. */
   readonly lockwait: number;
-  /** KiB/s, 0 without limit. */
+  /** KiB/s; 0: unlimited. */
   readonly bwlimit: number;
   /** The command line that the log shows. */
   readonly commandLine: string;
 }
 
-/** A guest's part of a job; `at`: when it began. */
+/** One guest's part of a job. `at`: its start time. */
 export interface BackupOf {
   readonly node: string;
   readonly vmid: number;
@@ -36,7 +36,7 @@ export interface BackupOf {
   readonly request: VzdumpRequest;
 }
 
-/** Backups, one at a time on each node: the others wait for the node's global lock. */
+/** Runs backups one at a time on each node. The others wait for the node's global lock. */
 export class Vzdump {
   readonly #world: World;
   readonly #lock: VzdumpLock;
@@ -56,12 +56,12 @@ export class Vzdump {
     }
   }
 
-  /** The system passes the lock of a killed worker to the next one. */
+  /** The OS passes the lock of a killed worker to the next waiter. */
   killed(task: Task): void {
     this.#lock.killed(task);
   }
 
-  /** Power loss: the lock and all waiters of the node are gone. */
+  /** Power loss: drops the node's lock and all its waiters. */
   nodeLost(node: string): void {
     this.#lock.nodeLost(node);
   }
