@@ -8,8 +8,8 @@ import type { LabControl, LabResponse } from './types.ts';
 const TRIP_MS = 2;
 
 /**
- * An undici dispatcher that hands every request straight to the lab, without sockets, so that scenarios run on a virtual clock.
- * `nodeOf` returns the node for an endpoint's origin.
+ * An undici dispatcher that hands every request straight to the lab, without sockets, so that scenarios run on a
+ * virtual clock. `nodeOf` returns the node for an endpoint's origin.
  */
 export function labDispatcher(
   lab: Pick<LabControl, 'handle'>,

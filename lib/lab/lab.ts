@@ -117,7 +117,9 @@ export class Lab implements LabControl {
     if (separated) this.expectOne(node);
   }
 
-  /** Writes a guest's config file as root. `path` is below /etc/pve. Throws if the vmid has a config on another node. */
+  /**
+   * Writes a guest's config file as root. `path` is below /etc/pve. Throws if the vmid has a config on another node.
+   */
   writeConfig(path: string, text: string): void {
     const { cfs, core } = this.#world;
     const place = parseConfigPath(path);

@@ -191,7 +191,10 @@ export interface MappingSpec {
   readonly kind: 'pci' | 'usb' | 'dir';
   readonly id: string;
   readonly nodes: readonly string[];
-  /** The PCI address, USB port or directory, which is the same on all of these nodes. Default: one that no other mapping has. */
+  /**
+   * The PCI address, USB port or directory, which is the same on all of these nodes. Default: one that no other mapping
+   * has.
+   */
   readonly path?: string | undefined;
 }
 

@@ -92,8 +92,8 @@ export class VirtualClock implements Clock {
   }
 
   /**
-   * Advances the time until `promise` settles, and returns its outcome. Throws if nothing is left that could settle it, or if
-   * it takes more than `limitMs` of virtual time (a day by default).
+   * Advances the time until `promise` settles, and returns its outcome. Throws if nothing is left that could settle it,
+   * or if it takes more than `limitMs` of virtual time (a day by default).
    */
   async run<T>(promise: Promise<T>, limitMs = DAY_MS): Promise<T> {
     const deadline = this.#now + limitMs;

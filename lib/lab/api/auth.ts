@@ -30,8 +30,8 @@ export class Caller {
   }
 
   /**
-   * The caller's privileges at `path`. As in Proxmox, the nearest entry above the path counts, and deeper entries replace
-   * higher ones.
+   * The caller's privileges at `path`. As in Proxmox, the nearest entry above the path counts, and deeper entries
+   * replace higher ones.
    */
   privilegesAt(path: string, below = false): readonly string[] {
     const { privileges } = this.#spec;

@@ -178,8 +178,8 @@ function guestEntry(world: World, vmid: number, node: string): unknown {
 function inclusion(key: string, value: string): { included: 0 | 1; reason: string } {
   if (key === 'rootfs') return { included: 1, reason: 'rootfs' };
   if (!isDrive(key) && value.startsWith('/')) return { included: 0, reason: 'not a volume' };
-  // A backup includes all disks of a VM, passed-through ones too, except those marked `backup=0`, but only those mount points of a container that are
-  // marked `backup=1`.
+  // A backup includes all disks of a VM, passed-through ones too, except those marked `backup=0`, but only those mount
+  // points of a container that are marked `backup=1`.
   const backup = parseProperties(value).get('backup');
   const included = isDrive(key) ? backup !== '0' : backup === '1';
   return { included: included ? 1 : 0, reason: included ? 'enabled' : 'disabled' };

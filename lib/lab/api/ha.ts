@@ -32,8 +32,8 @@ export const haRoutes: readonly Route[] = [
 ];
 
 /**
- * Waits until /etc/pve can be written. pmxcfs blocks while the membership changes; without quorum the lock can't be taken,
- * which fails after nine seconds.
+ * Waits until /etc/pve can be written. pmxcfs blocks while the membership changes; without quorum the lock can't be
+ * taken, which fails after nine seconds.
  */
 export async function writable({ world, node }: Call, what: string, domain: string): Promise<void> {
   await world.nodes.settled(node);

@@ -101,7 +101,9 @@ function entry(
   };
 }
 
-/** Lists the vmids that have a network interface on the node: those of running copies, even of copies without a config. */
+/**
+ * Lists the vmids that have a network interface on the node: those of running copies, even of copies without a config.
+ */
 function netstat({ world, node }: Call): unknown {
   return world.guests
     .copies()

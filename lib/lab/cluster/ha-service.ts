@@ -2,7 +2,9 @@ import type { HaResource } from './ha.ts';
 import { majorOf } from '../release.ts';
 import type { World } from '../world.ts';
 
-/** Measured (PROXMOX.md, “Keep a dead node’s container from starting”, and its recordings' timelines), in milliseconds. */
+/**
+ * Measured (PROXMOX.md, “Keep a dead node’s container from starting”, and its recordings' timelines), in milliseconds.
+ */
 const TIMES = {
   /** How often the CRM processes its entries. */
   round: 10_000,

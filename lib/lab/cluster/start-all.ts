@@ -30,8 +30,9 @@ export function startGuests(world: World, node: string): void {
 }
 
 /**
- * Waits for quorum, and starts the guests in their order. The list comes from the node's database at the first moment of quorum.
- * Neither a later `onboot: 0` nor a later HA entry removes a guest from it (PROXMOX.md, “Outdated config database”).
+ * Waits for quorum, and starts the guests in their order. The list comes from the node's database at the first moment
+ * of quorum. Neither a later `onboot: 0` nor a later HA entry removes a guest from it (PROXMOX.md, “Outdated config
+ * database”).
  */
 function startAll(world: World, node: string): void {
   const { tasks, guests, cfs, ha, nodes, checker, databases } = world;
@@ -73,7 +74,10 @@ async function removeStaleLocks({ cfs, guests }: World, node: string, worker: Wo
   }
 }
 
-/** Parses `order=1,up=30,down=60` or `1`. Guests without an order start last; `up` is how long the next one waits (PVE's source). */
+/**
+ * Parses `order=1,up=30,down=60` or `1`. Guests without an order start last; `up` is how long the next one waits (PVE's
+ * source).
+ */
 function startupOf(text: string): { readonly order: number; readonly upSeconds: number } {
   const values = parseProperties(text);
   const order = values.get('order') ?? values.get('');

@@ -21,8 +21,8 @@ export interface LrmReport {
 }
 
 /**
- * The LRMs' watchdogs. A node with HA resources arms its watchdog, and resets itself with everything on it after too long
- * without quorum. The lab does not simulate what an LRM does between two of its rounds.
+ * The LRMs' watchdogs. A node with HA resources arms its watchdog, and resets itself with everything on it after too
+ * long without quorum. The lab does not simulate what an LRM does between two of its rounds.
  */
 export class Watchdog {
   readonly #world: World;

@@ -124,8 +124,8 @@ export function exampleWorlds(wanted: Wanted): WorldSpec[] {
 }
 
 /**
- * Cluster `home`, or the stand-alone node `alone`: local disks, a NAS or a backup server, and guests with two backups each.
- * `secret` is the API token's. The token has exactly the privileges that ProxWarden needs.
+ * Cluster `home`, or the stand-alone node `alone`: local disks, a NAS or a backup server, and guests with two backups
+ * each. `secret` is the API token's. The token has exactly the privileges that ProxWarden needs.
  */
 export function exampleWorld(wanted: Wanted & { readonly alone?: string }): WorldSpec {
   const { portBase, secret, shape = DEFAULT_TOPOLOGY, alone } = wanted;

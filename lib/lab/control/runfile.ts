@@ -101,8 +101,8 @@ async function parseRunFile(dir: string): Promise<RunFile | null> {
 }
 
 /**
- * Claims `dir` for this process, and removes a stale run file. Throws LockedError if a lab is already running there, even if
- * both were started at the same instant.
+ * Claims `dir` for this process, and removes a stale run file. Throws LockedError if a lab is already running there,
+ * even if both were started at the same instant.
  */
 export async function claimRunFile(dir: string, run: RunFile): Promise<void> {
   await refuseSecondLab(dir);
@@ -143,8 +143,8 @@ export async function releaseRunFile(dir: string, token: string): Promise<void> 
 }
 
 /**
- * Returns the secret of the API token from the lab folder's `token` file (`ID=SECRET`). It is generated at the first start and
- * then kept, so that programs that have read it still work after a restart.
+ * Returns the secret of the API token from the lab directory's `token` file (`ID=SECRET`). It is generated at the first
+ * start and then kept, so that programs that have read it still work after a restart.
  */
 export async function labToken(folder: string, id: string): Promise<string> {
   const path = join(folder, 'token');

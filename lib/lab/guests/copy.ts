@@ -4,7 +4,10 @@ import type { Kind } from './kind.ts';
 import type { Disk } from '../storage/storage.ts';
 import type { Ended } from './programs.ts';
 
-/** A running copy of a guest. It depends on its node and its disk, not on its config, which can be moved away while the copy runs. */
+/**
+ * A running copy of a guest. It depends on its node and its disk, not on its config, which can be moved away while the
+ * copy runs.
+ */
 export interface LabCopy {
   readonly node: string;
   readonly vmid: number;

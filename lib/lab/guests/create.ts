@@ -190,8 +190,8 @@ export function restoredConfig(
 }
 
 /**
- * Checks that need the archive's config. Its features, devices and hookscript are not checked: they are restored for every
- * caller (Proxmox's source checks only those of the call; unmeasured).
+ * Checks that need the archive's config. Its features, devices and hookscript are not checked: they are restored for
+ * every caller (Proxmox's source checks only those of the call; unmeasured).
  */
 export function checkArchivedConfig(
   world: World,

@@ -74,8 +74,8 @@ function demandPciDevices(world: World, node: string, values: GuestConfig['value
 }
 
 /**
- * QEMU maps all of a VM's memory at once, with or without ballooning, and Linux refuses a mapping that is larger than RAM and
- * swap together. A PCI device or huge pages pin the memory, so then it has to be free.
+ * QEMU maps all of a VM's memory at once, with or without ballooning, and Linux refuses a mapping that is larger than
+ * RAM and swap together. A PCI device or huge pages pin the memory, so then it has to be free.
  */
 function demandMemory(world: World, node: string, values: GuestConfig['values']): void {
   const wanted = Number(parseProperties(values.get('memory') ?? '512', 'current').get('current')) * MIB;

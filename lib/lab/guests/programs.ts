@@ -55,7 +55,9 @@ export function runProgram(command: readonly string[], inside: Inside): Ended | 
   }
 }
 
-/** The service at an address, or the error. Without a link, the guest still reaches its own addresses, but no others. */
+/**
+ * The service at an address, or the error. Without a link, the guest still reaches its own addresses, but no others.
+ */
 function serviceAt({ services, linkDown }: Inside, host: string, port: string): ServiceSpec | string {
   const isOwn = /^(127\.|localhost$|::1$)/.test(host) || services.some((service) => service.host === host);
   if (!isOwn) return linkDown ? 'No route to host' : 'Connection refused';

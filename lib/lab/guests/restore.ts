@@ -209,7 +209,10 @@ function inodes(blocks: number, small: boolean): number {
   return Math.floor(Math.ceil(blocks / 4 / groups) / 8) * 8 * groups;
 }
 
-/** The groups with a copy of the superblock. ext4 keeps copies in group 1 and in those whose number is a power of 3, 5 or 7. */
+/**
+ * The groups with a copy of the superblock. ext4 keeps copies in group 1 and in those whose number is a power of 3, 5
+ * or 7.
+ */
 function superblocks(blocks: number, small: boolean): number[] {
   const [group, first] = small ? [8192, 1] : [32_768, 0];
   const groups = [1, 3, 5, 7, 9, 25, 27, 49, 81, 125, 243, 343];

@@ -33,7 +33,10 @@ function openTags(world: Known): string[] {
   return allow === 'list' ? [...list] : [...existing(world), ...list];
 }
 
-/** The part of `/cluster/options` about tags (recording 25 of 9.1). Only callers who may audit the datacenter see the rules. */
+/**
+ * The part of `/cluster/options` about tags (recording 25 of 9.1). Only callers who may audit the datacenter see the
+ * rules.
+ */
 export function tagOptions(world: Known, caller: Caller): object {
   const { registered = [], allow, list = [] } = world.spec.tagAccess ?? {};
   const own = caller.may('/', 'Sys.Modify') ? registered : [];

@@ -87,8 +87,8 @@ export function guestStatus(world: World, node: string, vmid: number): Record<st
 }
 
 /**
- * An entry of /cluster/resources, from the last report about the guest. The lock, tags and HA state come from the cluster's
- * files, so they are always up to date (PVE's source).
+ * An entry of /cluster/resources, from the last report about the guest. The lock, tags and HA state come from the
+ * cluster's files, so they are always up to date (PVE's source).
  */
 export function guestResource(
   world: World,

@@ -48,7 +48,9 @@ export class Filling {
     return null;
   }
 
-  /** Writes what a stopped task still has in the page cache. The kernel does that even if the task is killed meanwhile. */
+  /**
+   * Writes what a stopped task still has in the page cache. The kernel does that even if the task is killed meanwhile.
+   */
   async flush(ms: number): Promise<void> {
     const errors: (string | null)[] = [];
     this.#world.core.after(ms, () => errors.push(this.#overflow()));
@@ -80,7 +82,10 @@ export class Filling {
     return this.#disks.some(({ storage }) => this.#world.storages.isOverfull(storage, node, 'when written'));
   }
 
-  /** The error of a write at this moment. A full thin pool queues all writes, which can't be interrupted, and then fails them. */
+  /**
+   * The error of a write at this moment. A full thin pool queues all writes, which can't be interrupted, and then fails
+   * them.
+   */
   #overflow(): string | null {
     const { core, storages } = this.#world;
     const { node } = this.#worker.task;

@@ -218,7 +218,10 @@ export function amount(mib: number): string {
   return mib >= 10 ? `${Math.round(mib)}MiB` : `${mib.toFixed(1)}MiB`;
 }
 
-/** Removes the lock. If quorum was lost meanwhile, the lock stays: there is a line in the log, but the task still ends with OK. */
+/**
+ * Removes the lock. If quorum was lost meanwhile, the lock stays: there is a line in the log, but the task still ends
+ * with OK.
+ */
 export async function unlock(
   { guests, nodes, cfs }: World,
   worker: Worker,
