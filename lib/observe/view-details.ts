@@ -117,10 +117,15 @@ export async function addVersions(
       const age = node.version === undefined ? Infinity : Math.abs(now - node.version.readAt);
       if (node.apiAnswers !== true || age <= staleMs) return;
       try {
-        const text = await api.inspect.nodeVersion(node.name, { signal, timeoutMs: NODE_DEADLINE_MS });
+        const [text, uplinks = node.version?.uplinks] = await Promise.all([
+          api.inspect.nodeVersion(node.name, { signal, timeoutMs: NODE_DEADLINE_MS }),
+          // While a guest is in trouble, `addNodeFacts` reads the bridges.
+          staleMs > 0 ? readUplinks(node.name, { api, signal }) : undefined,
+        ]);
         // The time zone hardly ever changes, so it is read once, and again when something is in trouble.
         const before = node.version?.zone;
         node.version = { text, readAt: now, ...(before === undefined ? {} : { zone: before }) };
+        if (uplinks !== undefined) node.version.uplinks = uplinks;
         if (before !== undefined && staleMs > 0) return;
         const zone = await api.inspect.timeZone(node.name, { signal, timeoutMs: NODE_DEADLINE_MS });
         if (zone !== undefined) node.version.zone = zone;
@@ -129,6 +134,20 @@ export async function addVersions(
       }
     }),
   );
+}
+
+/** The node's bridges that have a port; undefined: they can't be read. */
+async function readUplinks(
+  node: string,
+  { api, signal }: Pick<ViewDeps, 'api' | 'signal'>,
+): Promise<string[] | undefined> {
+  try {
+    const { bridges } = await api.nodeFacts(node, { signal, timeoutMs: NODE_DEADLINE_MS });
+    return bridges?.flatMap(({ name, hasPort }) => (hasPort === true ? [name] : []));
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, signal);
+    return undefined;
+  }
 }
 
 /** Adds the time when each node was started. If it can't be read, it stays unknown. */

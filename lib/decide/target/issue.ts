@@ -51,7 +51,7 @@ export interface RestoreTarget extends Readonly<NodeHardware> {
   /** Bridges and vnets; null: not read. */
   readonly bridges: readonly Bridge[] | null;
   /** The cluster's other nodes. */
-  readonly peers?: readonly Pick<NodeView, 'name' | 'bridges' | 'snippets'>[];
+  readonly peers?: readonly Pick<NodeView, 'name' | 'bridges' | 'snippets' | 'version'>[];
   /** Bytes. */
   readonly memory: {
     readonly total: number | null;

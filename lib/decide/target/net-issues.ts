@@ -50,8 +50,8 @@ function allowsVlan(vids: string, tag: number): boolean {
 }
 
 /**
- * A bridge without a port leads nowhere, unless it is an internal one on the source, too. If the source's bridges are unknown,
- * nodes on which the bridge has a port are only preferred.
+ * A bridge without a port leads nowhere, unless it is an internal one on the source, too. A dead source counts with its
+ * remembered ports. If those are unknown, nodes on which the bridge has a port are only preferred.
  */
 export function uplinkIssues(
   { key, bridge }: Net,
@@ -61,8 +61,14 @@ export function uplinkIssues(
   const hasPort = (list: RestoreTarget['bridges']): boolean | null =>
     list?.find(({ name }) => name === bridge)?.hasPort ?? null;
   if (bridge === null || hasPort(bridges) !== false) return [];
-  const onSource = hasPort(peers.find(({ name }) => name === sourceNode)?.bridges ?? null);
-  const connected = peers.filter((peer) => hasPort(peer.bridges) === true).map(({ name }) => name);
+  const ports = new Map(
+    peers.map((peer) => [
+      peer.name,
+      peer.bridges === null ? (peer.version?.uplinks?.includes(bridge) ?? null) : hasPort(peer.bridges),
+    ]),
+  );
+  const onSource = sourceNode === undefined ? null : ports.get(sourceNode);
+  const connected = [...ports].flatMap(([name, isConnected]) => (isConnected === true ? [name] : []));
   if (onSource === false || connected.length === 0) return [];
   const issue = onSource === true ? blockingIssue : capacityWarning;
   return [

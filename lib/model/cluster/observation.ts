@@ -5,6 +5,7 @@
 import { GuestKind } from './guest-kind.ts';
 import * as z from 'zod';
 import { BootedAlone, SurvivingNode } from './two-node.ts';
+import { NodeVersion } from './node-version.ts';
 import { NodeHardware } from './node-hardware.ts';
 import { Bridge } from './guest-config.ts';
 import { Lineage } from '../copies/lineage.ts';
@@ -89,7 +90,7 @@ export const NodeView = z.object({
    * The node's Proxmox VE version (`8.4.21`), its time zone, and when they were read. For a node that is not
    * responding, the last known values. Undefined: unknown.
    */
-  version: z.object({ text: z.string(), readAt: z.number(), zone: z.string().optional() }).optional(),
+  version: NodeVersion.optional(),
   /** The paths that the node's /etc/vzdump.conf excludes from every backup (`exclude-path`); undefined: not read. */
   leftOut: z.array(z.string()).optional(),
   /** The node is in HA maintenance mode; undefined: it is not, or that is unknown (`haProblem`). */

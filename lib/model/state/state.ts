@@ -1,6 +1,7 @@
 /** The state that is kept between runs. The cluster is the truth about incarnations; the state only caches and counts. */
 import { GuestKind } from '../cluster/guest-kind.ts';
 import * as z from 'zod';
+import { NodeVersion } from '../cluster/node-version.ts';
 import { Replica } from '../cluster/replication.ts';
 import { AbandonedCopy } from '../copies/abandoned-copy.ts';
 import { plainText } from '../../util/text.ts';
@@ -216,9 +217,7 @@ export const State = z.object({
   /** Canaries whose names led to the internet when a name server last answered. */
   namesOutside: z.array(z.string()).optional(),
   /** By `cluster/node`: the node's Proxmox VE version, its time zone, and when it said so. A dead node can't be asked any more. */
-  nodeVersions: z
-    .record(z.string(), z.object({ text: z.string(), readAt: z.number(), zone: z.string().optional() }))
-    .default({}),
+  nodeVersions: z.record(z.string(), NodeVersion).default({}),
   /** By `cluster/node`: since when every run has found the node silent, and when the last one did. */
   silent: z.record(z.string(), z.object({ since: z.number(), at: z.number() })).default({}),
   /**

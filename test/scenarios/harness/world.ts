@@ -40,7 +40,7 @@ const Node = z.union([
     onbootDelay: z.number().optional(),
     qemu: z.string().optional(),
     flags: z.string().optional(),
-    bridges: z.array(z.strictObject({ name: z.string() })).optional(),
+    bridges: z.array(z.strictObject({ name: z.string(), ports: z.string().exactOptional() })).optional(),
     cpus: z.number().optional(),
     swapMiB: z.number().optional(),
     pci: z.array(z.strictObject({ id: z.string(), class: z.string(), name: z.string() })).optional(),
