@@ -179,7 +179,12 @@ function readinessLines({ diagnosis, facts, inventory }: SetupDiagnosis, standal
   );
   const all = Object.values(inventory.guests);
   const others = all.filter(({ name }) => (audited.get(name)?.outcome ?? 'stays-down') === 'stays-down');
-  const ready = all.filter((guest) => !others.includes(guest));
+  const recovering = all.filter((guest) => !others.includes(guest));
+  const doubts = diagnosis.notVerified.filter(({ container }) =>
+    recovering.some(({ name }) => name === container),
+  );
+  const unverified = new Set(doubts.map(({ container }) => container));
+  const ready = recovering.filter(({ name }) => !unverified.has(name));
   const manual = ready.filter(({ name }) => audited.get(name)?.outcome !== 'automatic');
   const how =
     manual.length === 0
@@ -198,9 +203,13 @@ function readinessLines({ diagnosis, facts, inventory }: SetupDiagnosis, standal
   );
   if (all.length === 0) return ['There is no guest yet: type `proxwarden init` again when there is one.'];
   return [
-    others.length === all.length
+    ready.length === 0
       ? `ready: 0 of ${all.length}; this is why:`
-      : `ready: ${all.length - others.length} of ${all.length}, ${how}${others.length === 0 ? '' : '; this is why not the others:'}`,
+      : `ready: ${ready.length} of ${all.length}, ${how}${others.length === 0 ? '' : '; this is why not the others:'}`,
     ...[...reasons].map(([why, group]) => `  ${listed(group.map(({ name }) => name))}: ${why}`),
+    ...(unverified.size === 0
+      ? []
+      : [`not verified: ${unverified.size} of ${all.length}, which may recover:`]),
+    ...doubts.map(({ container, text }) => `  ${container}: ${text}`),
   ];
 }
