@@ -102,6 +102,8 @@ export const ResourceDemand = z.object({
     .optional(),
   /** Storage of the backups, in the source's cluster. */
   backups: z.string(),
+  /** The mapping of each PCI device that the copy uses exclusively, such as `/mapping/pci/gpu`. Absent: none. */
+  devices: z.array(z.string()).optional(),
 });
 export type ResourceDemand = z.infer<typeof ResourceDemand>;
 

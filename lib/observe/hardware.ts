@@ -7,7 +7,7 @@ import { requiredCpuFlags, versionedMachineType } from '../decide/target/hardwar
 import type { ArchivedConfig } from '../model/cluster/guest-config.ts';
 import { pciAddresses, type NodeHardware } from '../model/cluster/node-hardware.ts';
 import type { ClusterView } from '../model/cluster/observation.ts';
-import { mappingOf, type Device } from '../model/cluster/resource-mappings.ts';
+import { isExclusiveDevice, mappingOf, type Device } from '../model/cluster/resource-mappings.ts';
 import { storageOf } from '../model/cluster/volid.ts';
 import type { CallOptions } from '../pve/http/transport.ts';
 import { vmFacts } from '../pve/replies/parse-vm.ts';
@@ -119,14 +119,15 @@ async function readPciInUse(
       ),
     ),
   );
-  return lists.flat().filter((device) => isPciDevice(device) && !device.path.includes('mdev='));
+  return lists.flat().filter(isExclusiveDevice);
 }
 
 function mappingsOfNode(entries: readonly Entry[], inUse: readonly DeviceInUse[]): NodeHardware['mappings'] {
   return [...new Set(entries.map(({ path }) => path))].map((path) => {
     const own = entries.filter((entry) => entry.path === path && isPciEntry(entry));
     const users = inUse.filter((device) => own.some((entry) => usesEntry(device, entry)));
-    return { path, takenBy: users.length < own.length ? [] : [...new Set(users.map(({ vmid }) => vmid))] };
+    const free = Math.max(own.length - users.length, 0);
+    return { path, free, takenBy: free > 0 ? [] : [...new Set(users.map(({ vmid }) => vmid))] };
   });
 }
 

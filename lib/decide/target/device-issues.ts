@@ -2,6 +2,7 @@
 import { keyRule } from '../../model/cluster/config-keys.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import {
+  exclusiveMappingPaths,
   isDeletedFromCopy,
   mappingOf,
   mappingPath,
@@ -74,8 +75,9 @@ function deviceIssue(device: Device, acceptLoss: readonly string[]): RestoreIssu
 export function mappingIssues(
   { devices }: ArchivedConfig,
   acceptLoss: readonly string[],
-  { node, mappings }: RestoreTarget,
+  { node, mappings, reservedDevices }: RestoreTarget,
 ): RestoreIssue[] {
+  const exclusive = exclusiveMappingPaths(devices, acceptLoss);
   return devices.flatMap((device) => {
     const mapping = mappingOf(device);
     if (mapping === null || mappings === undefined || isDeletedFromCopy(device, acceptLoss)) return [];
@@ -85,9 +87,14 @@ export function mappingIssues(
     const entry = mappings.find(({ path }) => path === mappingPath(device));
     if (entry === undefined)
       return [blockingIssue(`the mapping ${mapping.id} of ${key} has no entry for this node`, fix)];
-    if (entry.takenBy.length === 0) return [];
     const users = listed(entry.takenBy.map((vmid) => `VM ${vmid}`));
-    return [blockingIssue(`the mapping ${mapping.id} of ${key} is in use by ${users}`, fix)];
+    if (entry.takenBy.length > 0)
+      return [blockingIssue(`the mapping ${mapping.id} of ${key} is in use by ${users}`, fix)];
+    const needed = exclusive.filter((path) => path === entry.path).length;
+    const reserved = reservedDevices?.(entry.path) ?? 0;
+    if (needed === 0 || needed + reserved <= (entry.free ?? Infinity)) return [];
+    const why = reserved > 0 ? 'is reserved for another failover' : 'has too few free devices';
+    return [blockingIssue(`the mapping ${mapping.id} of ${key} ${why}`, fix)];
   });
 }
 

@@ -28,6 +28,7 @@ export function restoreTarget(
     readonly memory: number;
     readonly memoryUsed: number;
     readonly disk: (storage: StorageView) => ReservedSpace;
+    readonly devices?: RestoreTarget['reservedDevices'];
   } = { memory: 0, memoryUsed: 0, disk: () => ({ size: 0, need: 0 }) },
 ): RestoreTarget {
   const seen = view.nodes.find((n) => n.name === node);
@@ -48,6 +49,7 @@ export function restoreTarget(
     cpus: seen?.cpus,
     swapBytes: seen?.swapBytes,
     mappings: seen?.mappings,
+    reservedDevices: reserved.devices,
     snippets: seen?.snippets,
     peers: view.nodes.filter(({ name }) => name !== node),
     mappingGrants: view.mappingGrants,

@@ -72,6 +72,8 @@ export interface RestoreTarget extends Readonly<NodeHardware> {
   readonly mayNameDisks: boolean | null;
   /** The paths on which the token has Mapping.Use; undefined: not read. */
   readonly mappingGrants?: readonly string[] | undefined;
+  /** The number of a mapping's devices that other failovers have reserved on this node. */
+  readonly reservedDevices?: ((mappingPath: string) => number) | undefined;
 }
 
 /** An issue that prevents the restore. */

@@ -9,7 +9,7 @@ import type { BackupView, StorageView } from '../../model/cluster/storage.ts';
 import type { Copy } from '../../model/decision.ts';
 import { clustersOf, guestForCluster, guestForTarget, isSameLocation } from '../copies/clusters-and-vmids.ts';
 import type { Reservations } from '../../model/copies/pending-copy.ts';
-import { diskKey, memoryKey, diskNeedKey, usedMemoryKey } from './reservations.ts';
+import { deviceKey, diskKey, memoryKey, diskNeedKey, usedMemoryKey } from './reservations.ts';
 import { guestIssues, restoreTarget, UNKNOWN_PRIVILEGES } from './guest-issues.ts';
 import type { Blocker, RestoreIssue, RestorePrivileges } from './issue.ts';
 import { compressedVolumeIssues } from './compressed-volumes.ts';
@@ -170,6 +170,7 @@ function issuesOnTarget({ cluster, node }: Target, input: PlacementInput): Resto
   const there = restoreTarget(view, node, {
     memory: reserved.get(memoryKey({ cluster, node })) ?? 0,
     memoryUsed: reserved.get(usedMemoryKey({ cluster, node })) ?? 0,
+    devices: (path) => reserved.get(deviceKey({ cluster, node }, path)) ?? 0,
     disk: (storage) => ({
       size: reserved.get(diskKey(cluster, storage)) ?? 0,
       need: reserved.get(diskNeedKey(cluster, storage)) ?? 0,

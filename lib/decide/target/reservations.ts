@@ -34,15 +34,21 @@ export function usedMemoryKey(target: Target): string {
   return `${memoryKey(target)} used`;
 }
 
+/** The key of the number of a node's devices in one mapping. */
+export function deviceKey(target: Target, mappingPath: string): string {
+  return `${memoryKey(target)} ${mappingPath}`;
+}
+
 /** Reserves the capacity that a copy will use on its target, so that later decisions account for it. */
 export function reserve(
   reserved: Reservations,
   view: ClusterView | undefined,
   target: Target,
-  takes: Pick<ResourceDemand, 'memory' | 'memoryUsed' | 'disks' | 'needs'>,
+  takes: Pick<ResourceDemand, 'memory' | 'memoryUsed' | 'disks' | 'needs' | 'devices'>,
 ): void {
   add(reserved, memoryKey(target), takes.memory ?? 0);
   add(reserved, usedMemoryKey(target), takes.memoryUsed ?? 0);
+  for (const path of takes.devices ?? []) add(reserved, deviceKey(target, path), 1);
   for (const [name, bytes] of Object.entries(takes.disks)) {
     const storage = view?.storages.find((s) => s.node === target.node && s.storage === name);
     if (storage === undefined) continue;
@@ -66,6 +72,8 @@ export function existingReservations(
       memoryUsed: Math.max((takes.memoryUsed ?? 0) - usedBy(copy), 0),
       disks: restoring ? takes.disks : {},
       needs: takes.needs,
+      // The devices of a running copy are observed as in use.
+      devices: copy?.status === 'running' ? [] : takes.devices,
     });
   }
   const counted = new Set(

@@ -2,6 +2,7 @@
 import type { ResourceDemand } from '../../model/decision.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import { detailOfCopy, diskUsedBy, memoryUsedBy } from '../../model/cluster/guest-lookup.ts';
+import { exclusiveMappingPaths } from '../../model/cluster/resource-mappings.ts';
 import type { StorageView } from '../../model/cluster/storage.ts';
 import { guestForCluster, guestForTarget } from '../copies/clusters-and-vmids.ts';
 import { requiredDiskBytes, restoredVolumes, type RestoreContent } from './disk-space.ts';
@@ -28,11 +29,13 @@ export function resourceDemandOf(input: PlacementInput, { cluster, node }: Targe
     needs[storage.storage] = { bytes: requiredBytesOn(cluster, storage, input), node, usedBefore };
   }
   const memoryUsed = usedMemory(input);
+  const devices = exclusiveMappingPaths(config?.devices ?? [], failover.acceptLoss);
   return {
     memory,
     ...(memoryUsed === null ? {} : { memoryUsed }),
     disks,
     needs,
+    ...(devices.length === 0 ? {} : { devices }),
     backups: guestForCluster(guest, current.cluster).backup.storage,
   };
 }

@@ -15,7 +15,16 @@ export const NodeHardware = z.object({
   cpus: z.number().optional(),
   swapBytes: z.number().optional(),
   /** The mappings with an entry for the node. `path`: `/mapping/pci/gpu`. `takenBy`: the running VMs that leave no device free. */
-  mappings: z.array(z.object({ path: z.string(), takenBy: z.array(z.number()) })).optional(),
+  mappings: z
+    .array(
+      z.object({
+        path: z.string(),
+        takenBy: z.array(z.number()),
+        /** The number of its PCI devices that no running VM uses. */
+        free: z.number().optional(),
+      }),
+    )
+    .optional(),
   /** The volume IDs of the snippets that the token can see. */
   snippets: z.array(z.string()).optional(),
   /** Read on the node of a VM that names a PCI address. */

@@ -63,3 +63,15 @@ export function requiredMappingPaths(devices: readonly Device[], acceptLoss: rea
     (device) => mappingPath({ ...device, path: replacementOf(device, acceptLoss) ?? device.path }) ?? [],
   );
 }
+
+/** Whether only one running VM can use the device. Several VMs can share a mediated PCI device. */
+export function isExclusiveDevice({ key, path }: Device): boolean {
+  return key.startsWith('hostpci') && !path.includes('mdev=');
+}
+
+/** The mapping's path for each device that the copy keeps and cannot share. */
+export function exclusiveMappingPaths(devices: readonly Device[], acceptLoss: readonly string[]): string[] {
+  return devices
+    .filter((device) => isExclusiveDevice(device) && !isDeletedFromCopy(device, acceptLoss))
+    .flatMap((device) => mappingPath(device) ?? []);
+}

@@ -1,0 +1,10 @@
+- cron
+- expect audit app automatic
+- expect audit app2 automatic
+- expect audit app3 stays-down
+- wait 20s
+- kill pve1
+- cron 4
+- expect running app on pve2
+- expect running app2 on pve3
+- expect 2 calls of /POST .*qemu( |$)/
