@@ -151,7 +151,10 @@ const BY_ROOT = /^(?:accounts|powerNode|setOnbootDelay)$/;
 
 test('the roles that init makes hold what the schema asks for each call', async (t) => {
   const held: Record<string, Record<string, boolean>> = {};
-  for (const { path, role, propagate } of grantsFor(['nas', 'pbs', 'local'], [], true))
+  for (const { path, role, propagate } of grantsFor(['nas', 'pbs', 'local'], [], {
+    isPaired: true,
+    changesBridges: true,
+  }))
     for (const name of privilegesOf(role)) (held[path] ??= {})[name] = propagate;
   // A path that Proxmox VE always lists, too.
   held['/nodes'] = Object.fromEntries(Object.entries(held['/'] ?? {}).filter(([, propagates]) => propagates));

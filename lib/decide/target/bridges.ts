@@ -98,7 +98,17 @@ export function bridgeIssues(
     ...issues,
     blockingIssue(
       `${key} needs another bridge, and the token lacks VM.Config.Network`,
-      `as root in ${cluster}, run \`pveum role modify ProxWarden --append 1 --privs VM.Config.Network\``,
+      `run \`proxwarden init --rights --cluster ${cluster}\``,
     ),
   ];
+}
+
+/** Whether the token of `cluster` may have to give a copy another bridge than its backup has. */
+export function mayChangeBridges({ bridges = {}, failover, mode }: ProtectedGuest, cluster: string): boolean {
+  if (mode !== 'protect' || failover.restoreVia === 'shell') return false;
+  const differ = (own: Readonly<Record<string, string>>): boolean =>
+    Object.values(bridges).some((other) =>
+      Object.entries(own).some(([network, bridge]) => (getOwn(other, network) ?? bridge) !== bridge),
+    );
+  return Object.entries(bridges).some(([key, own]) => parseNodeKey(key).cluster === cluster && differ(own));
 }

@@ -33,6 +33,9 @@ export const ROLE_PRIVILEGES = {
     'VM.Config.CDROM': 'take an old node’s image out of a VM’s drive',
     'VM.Config.HWType': 'leave out the USB sticks of a VM’s old node',
   },
+  ProxWardenBridges: {
+    'VM.Config.Network': 'connect a copy to the bridge of its node',
+  },
   ProxWardenStore: {
     'Datastore.Audit': 'see backups and free space',
     'Datastore.AllocateSpace': 'write backups and disks',
@@ -73,6 +76,14 @@ export function privilegesOf(role: Role, before9 = false): readonly string[] {
   return Object.keys(privilegePurposes(role, before9));
 }
 
+/** What an inventory needs beyond the usual roles. */
+export interface OptionalRoles {
+  /** The node is the witness of another. */
+  readonly isPaired?: boolean;
+  /** A copy may need other bridges than its backup has. */
+  readonly changesBridges?: boolean;
+}
+
 export interface Grant {
   readonly path: string;
   readonly role: Role;
@@ -82,12 +93,12 @@ export interface Grant {
 
 /**
  * The paths on which each role is granted, as narrow as possible. `storages`: those of backups, and of the disks of
- * copies. `zones`: the SDN zones of the guests' vnets. `isPaired`: the node is the witness of another.
+ * copies. `zones`: the SDN zones of the guests' vnets.
  */
 export function grantsFor(
   storages: readonly string[],
   zones: readonly string[] = [],
-  isPaired = false,
+  { isPaired = false, changesBridges = false }: OptionalRoles = {},
 ): Grant[] {
   const places: readonly (readonly [string, Role])[] = [
     ['/', 'ProxWardenSee'],
@@ -96,6 +107,7 @@ export function grantsFor(
     ...(isPaired ? [['/', 'ProxWardenWitness'] as const] : []),
     ['/vms', 'ProxWarden'],
     ['/vms', 'ProxWardenVm'],
+    ...(changesBridges ? [['/vms', 'ProxWardenBridges'] as const] : []),
     ...[...new Set(storages)].map((storage) => [`/storage/${storage}`, 'ProxWardenStore'] as const),
     ...['localnetwork', ...zones].map((zone) => [`/sdn/zones/${zone}`, 'PVESDNUser'] as const),
     ['/mapping', 'PVEMappingUser'],
@@ -120,8 +132,11 @@ export function aclCommand(path: string, role: string, who: string): string {
  */
 export function grantCommand(path: string, anyOf: readonly string[], who: string): string {
   const ownRole = Object.entries(ROLE_PRIVILEGES).flatMap(([role, held]) => {
-    // The drill role is only for its pool.
-    const privilege = role === 'ProxWardenDrill' ? undefined : anyOf.find((name) => name in held);
+    // The drill role is only for its pool, and most clusters lack the role for bridges.
+    const privilege =
+      role === 'ProxWardenDrill' || role === 'ProxWardenBridges'
+        ? undefined
+        : anyOf.find((name) => name in held);
     return privilege === undefined ? [] : [{ role, privilege }];
   })[0];
   const privilege = ownRole?.privilege ?? anyOf[0] ?? '';

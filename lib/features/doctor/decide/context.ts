@@ -36,6 +36,8 @@ export interface ClusterContext {
   readonly view: ClusterView | null;
   /** Protected and observed guests. */
   readonly containers: readonly GuestContext[];
+  /** The protected guests of other clusters that may fail over to this one. */
+  readonly incoming: readonly GuestContext[];
 }
 
 export interface GuestContext extends Assessment {
@@ -57,37 +59,48 @@ export function buildDoctorContext(
   only?: ReadonlySet<string>,
 ): DoctorContext {
   const assessments = assess(inventory, facts.observation, facts.state);
-  const clusters = Object.entries(facts.clusters).flatMap(([name, own]): ClusterContext[] => {
-    const config = inventory.clusters[name];
-    if (config === undefined) return [];
-    const seen = facts.observation.clusters[name];
-    const view = seen === undefined || !seen.quorate ? null : seen;
-    const containers = assessments
-      .filter((a) => a.guest.cluster === name && (only?.has(a.guest.name) ?? true))
-      .map((a): GuestContext => {
-        const at = a.copies.current;
-        const cluster = at?.cluster ?? name;
-        const detail = at === null ? null : (detailOfCopy(facts.observation, at) ?? null);
-        const { storage } = guestForCluster(a.guest, cluster).backup;
-        const backups = facts.observation.backups
-          .filter((b) => b.cluster === cluster && b.vmid === at?.vmid && b.storage === storage)
-          .toSorted((x, y) => y.at - x.at);
-        const record = facts.state.containers[a.guest.name];
-        const macs = at === null ? [] : knownMacs(a.guest, at, facts.observation, record);
-        const choice =
-          at === null
-            ? null
-            : chooseBackup(
-                facts.observation.backups.filter((b) => b.cluster === cluster && b.storage === storage),
-                { guest: a.guest, current: at, macs, now: facts.at },
-              );
-        const home = homeOf(a.guest, a.copies, facts.observation);
-        return { ...a, at, home, detail, backups, choice, isProtected: a.guest.mode === 'protect' };
-      });
-    const isOnly = Object.keys(inventory.clusters).length === 1;
-    return [{ name, isOnly, config, facts: own, view, containers }];
-  });
-  return { inventory, facts, clusters };
+  const clusters = Object.entries(facts.clusters).flatMap(
+    ([name, own]): Omit<ClusterContext, 'incoming'>[] => {
+      const config = inventory.clusters[name];
+      if (config === undefined) return [];
+      const seen = facts.observation.clusters[name];
+      const view = seen === undefined || !seen.quorate ? null : seen;
+      const containers = assessments
+        .filter((a) => a.guest.cluster === name && (only?.has(a.guest.name) ?? true))
+        .map((a): GuestContext => {
+          const at = a.copies.current;
+          const cluster = at?.cluster ?? name;
+          const detail = at === null ? null : (detailOfCopy(facts.observation, at) ?? null);
+          const { storage } = guestForCluster(a.guest, cluster).backup;
+          const backups = facts.observation.backups
+            .filter((b) => b.cluster === cluster && b.vmid === at?.vmid && b.storage === storage)
+            .toSorted((x, y) => y.at - x.at);
+          const record = facts.state.containers[a.guest.name];
+          const macs = at === null ? [] : knownMacs(a.guest, at, facts.observation, record);
+          const choice =
+            at === null
+              ? null
+              : chooseBackup(
+                  facts.observation.backups.filter((b) => b.cluster === cluster && b.storage === storage),
+                  { guest: a.guest, current: at, macs, now: facts.at },
+                );
+          const home = homeOf(a.guest, a.copies, facts.observation);
+          return { ...a, at, home, detail, backups, choice, isProtected: a.guest.mode === 'protect' };
+        });
+      const isOnly = Object.keys(inventory.clusters).length === 1;
+      return [{ name, isOnly, config, facts: own, view, containers }];
+    },
+  );
+  const guests = clusters.flatMap(({ containers }) => containers.filter(({ isProtected }) => isProtected));
+  const incomingTo = (name: string): GuestContext[] =>
+    guests.filter(
+      ({ guest }) => guest.cluster !== name && guest.nodes.some(({ cluster }) => cluster === name),
+    );
+  return {
+    inventory,
+    facts,
+    clusters: clusters.map((cluster) => ({ ...cluster, incoming: incomingTo(cluster.name) })),
+  };
 }
 
 export function finding(

@@ -168,7 +168,7 @@ function requiredPrivileges(cluster: ClusterContext): RequiredPrivileges[] {
     )
   )
     found.push(need('/', 'ProxWardenGuard', 'keep a dead node’s original from starting when it returns'));
-  for (const { guest, at, isProtected, backups } of cluster.containers) {
+  for (const { guest, at, isProtected, backups } of [...cluster.containers, ...cluster.incoming]) {
     const vmid = at?.vmid ?? guest.vmid;
     found.push(
       need(
@@ -198,6 +198,8 @@ function requiredPrivileges(cluster: ClusterContext): RequiredPrivileges[] {
           'VM.Config.HWType',
         ]),
       );
+    // The checks of its targets report the storages that an incoming guest cannot use.
+    if (guest.cluster !== cluster.name) continue;
     found.push(
       need(`/storage/${guest.backup.storage}`, 'ProxWardenStore', 'list, make and read backups'),
       ...(isProtected

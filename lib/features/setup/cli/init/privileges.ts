@@ -14,6 +14,7 @@ import {
 } from '../../install/privileges/plan.ts';
 import { privilegePlanText } from '../../install/privileges/text.ts';
 import { zonesInUse } from '../../observe/sdn-zones.ts';
+import type { OptionalRoles } from '../../../../model/cluster/roles.ts';
 import type { PveApi } from '../../../../pve/api.ts';
 import { registerSecret } from '../../../../util/redact.ts';
 import { runAsOwner } from '../../../../state/directory/owner.ts';
@@ -92,7 +93,7 @@ export async function grantMissingPrivileges(
     readonly cluster: string;
     readonly tokenId: string;
     readonly storages: readonly string[];
-    readonly isPaired?: boolean;
+    readonly optional?: OptionalRoles;
   },
   context: InitContext,
 ): Promise<boolean> {
@@ -102,7 +103,7 @@ export async function grantMissingPrivileges(
     user,
     token: token ?? '',
     storages: about.storages,
-    isPaired: about.isPaired,
+    optional: about.optional,
     zones: await zonesInUse(root, context.invocation.signal),
   };
   const plan = planPrivileges(request, await readAccessConfig(root, context.invocation.signal));

@@ -1,5 +1,7 @@
 /** `init --rights`: uses root's password to grant missing privileges to the token of a cluster in the inventory. */
 import { guestForCluster, restoreStoragesIn } from '../../../../decide/copies/clusters-and-vmids.ts';
+import { mayChangeBridges } from '../../../../decide/target/bridges.ts';
+import type { OptionalRoles } from '../../../../model/cluster/roles.ts';
 import { InputError, PveError } from '../../../../util/errors.ts';
 import { privilegeCommands } from '../../install/privileges/text.ts';
 import { getOwn } from '../../../../util/lists.ts';
@@ -46,9 +48,9 @@ export function initialSetupCommands({
 
 /** The commands that grant the privileges that the current token may lack. Throws InputError. */
 export async function missingPrivilegeCommands(context: InitContext): Promise<PrintedCommands> {
-  const { cluster, tokenId, storages } = await currentToken(context);
+  const { cluster, tokenId, storages, optional } = await currentToken(context);
   return {
-    commands: privilegeCommands(tokenId, storages, true, cluster.pair !== undefined),
+    commands: privilegeCommands(tokenId, storages, true, optional),
     about: [
       `Type this as root on any node of ${cluster.name}; what is there already does no harm.`,
       PVE8_NOTE,
@@ -59,23 +61,30 @@ export async function missingPrivilegeCommands(context: InitContext): Promise<Pr
 
 async function currentToken(
   context: InitContext,
-): Promise<{ readonly cluster: Cluster; readonly tokenId: string; readonly storages: readonly string[] }> {
+): Promise<{
+  readonly cluster: Cluster;
+  readonly tokenId: string;
+  readonly storages: readonly string[];
+  readonly optional: OptionalRoles;
+}> {
   const inventory = existingInventory(context);
   const cluster = selectCluster(inventory, context.flags.cluster);
   const { api, tokenId } = await connectCluster(cluster, context.invocation);
   await api.close();
-  return { cluster, tokenId, storages: storagesUsedIn(inventory, cluster.name) };
+  const optional = {
+    isPaired: cluster.pair !== undefined,
+    changesBridges: Object.values(inventory?.guests ?? {}).some((guest) =>
+      mayChangeBridges(guest, cluster.name),
+    ),
+  };
+  return { cluster, tokenId, storages: storagesUsedIn(inventory, cluster.name), optional };
 }
 
 /** Returns the result as a sentence. Throws ProxwardenErrors that explain what to do. */
 export async function updateClusterPrivileges(context: InitContext): Promise<string> {
-  const { cluster, tokenId, storages } = await currentToken(context);
+  const { cluster, tokenId, storages, optional } = await currentToken(context);
   const changed = await withRootClient(cluster, context, (root) =>
-    grantMissingPrivileges(
-      root,
-      { cluster: cluster.name, tokenId, storages, isPaired: cluster.pair !== undefined },
-      context,
-    ),
+    grantMissingPrivileges(root, { cluster: cluster.name, tokenId, storages, optional }, context),
   );
   if (!changed) return `${tokenId} has all rights that it needs in ${cluster.name}`;
   return context.flags.dryRun

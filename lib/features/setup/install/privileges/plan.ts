@@ -6,6 +6,7 @@ import {
   grantsFor,
   privilegesOf,
   type Grant,
+  type OptionalRoles,
   type Role,
 } from '../../../../model/cluster/roles.ts';
 
@@ -52,15 +53,14 @@ export interface PrivilegeRequest {
   readonly storages: readonly string[];
   /** The SDN zones of the guests' vnets. */
   readonly zones: readonly string[];
-  /** The node is one of a pair. */
-  readonly isPaired?: boolean | undefined;
+  readonly optional?: OptionalRoles | undefined;
 }
 
 export function planPrivileges(
-  { user, token, storages, zones, isPaired }: PrivilegeRequest,
+  { user, token, storages, zones, optional }: PrivilegeRequest,
   existing: AccessConfig,
 ): PrivilegePlan {
-  const grants = grantsFor(storages, zones, isPaired);
+  const grants = grantsFor(storages, zones, optional);
   const before9 = existing.known.has(PVE8_ONLY_PRIVILEGE);
   const roles = [...new Set(grants.map(({ role }) => role))].flatMap((role): RoleChange[] => {
     const granted = existing.roles.get(role);

@@ -6,6 +6,7 @@ import {
   grantsFor,
   privilegesOf,
   privilegePurposes,
+  type OptionalRoles,
   type Role,
 } from '../../../../model/cluster/roles.ts';
 import type { PrivilegePlan } from './plan.ts';
@@ -60,9 +61,9 @@ export function privilegeCommands(
   user: string,
   storages: readonly string[],
   isUpdate: boolean,
-  isPaired = false,
+  optional: OptionalRoles = {},
 ): string[] {
-  const grants = grantsFor(storages, [], isPaired);
+  const grants = grantsFor(storages, [], optional);
   // The other roles come with Proxmox VE.
   const roles = new Set(grants.map(({ role }) => role).filter((role) => !role.startsWith('PVE')));
   return [

@@ -1,0 +1,3 @@
+- expect no finding privilege-missing
+- inventory agent.yaml
+- expect finding privilege-missing
