@@ -1,6 +1,8 @@
 /** `init` proposes the storages that the guests use today, and the token may use them. */
 import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';
+import { parseDocument } from 'yaml';
 import { guestForTarget } from '../../lib/decide/copies/clusters-and-vmids.ts';
 import { init } from '../../lib/features/setup/cli/init/init.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
@@ -90,4 +92,39 @@ test('each guest keeps its kind of storage, and the backup storage that its job 
     ['nas', 'ssd', 'ssd', 'ssd'],
     ['other', 'hdd', 'tank', 'ssd'],
   ]);
+});
+
+test('a guest that is added later keeps its storages, also those that the token did not see', async (t) => {
+  const storages = [
+    disks('ssd', 'lvmthin'),
+    disks('hdd', 'zfspool', { nodes: ['pve1'] }),
+    disks('tank', 'zfspool', { nodes: ['pve2'] }),
+    backups('nas', 500_000),
+    backups('other', 300_000),
+  ];
+  const jobs = [
+    { id: 'nightly', storage: 'nas', schedule: '21:00', vmids: [101] },
+    { id: 'media', storage: 'other', schedule: '22:00', vmids: [102] },
+  ];
+  const containers = [
+    { vmid: 101, hostname: 'app', node: 'pve1', storage: 'ssd' },
+    { vmid: 102, hostname: 'media', node: 'pve1', storage: 'hdd' },
+  ];
+  const { sit, passwordFile, root } = await rootStage(t, (base) => ({ ...base, storages, jobs, containers }));
+  const first = sit('first', { passwordFile, backupStorage: 'nas', restoreStorage: 'ssd' });
+  const { file } = await init(first);
+  const document = parseDocument(readFileSync(file, 'utf8'));
+  assert.ok(document.deleteIn(['containers', 'media']));
+  writeFileSync(file, document.toString());
+
+  await init(sit('first', { passwordFile, yes: true }));
+  const { media } = loadInventory(first.dir, { env: {} }).guests;
+  assert.ok(media !== undefined);
+  const found = [
+    media.backup.storage,
+    ...NODES.map((node) => guestForTarget(media, { cluster: 'home', node }).failover.restoreStorage),
+  ];
+  assert.deepEqual(found, ['other', 'hdd', 'tank', 'ssd']);
+  const granted = (await root.accounts.acl()).map(({ path }) => path);
+  for (const storage of found) assert.ok(granted.includes(`/storage/${storage}`), storage);
 });

@@ -2,7 +2,6 @@
 import { existsSync } from 'node:fs';
 import { InputError } from '../../../../util/errors.ts';
 import { buildDraft } from '../../inventory/draft/build.ts';
-import { chooseStorage } from '../../inventory/draft/storages.ts';
 import { additionalFileText, countReviewMarks } from '../../inventory/draft/text.ts';
 import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
 import type { State } from '../../../../model/state/state.ts';
@@ -12,6 +11,7 @@ import { connectCluster } from '../../../../cli/connect.ts';
 import type { PveApi } from '../../../../pve/api.ts';
 import { runAsOwner } from '../../../../state/directory/owner.ts';
 import { openState } from '../../../../state/store.ts';
+import { chooseAddedStorages } from './added-storages.ts';
 import { offerBackupJob } from './backup-job.ts';
 import { withRootClient, updateClusterPrivileges, storagesUsedIn } from './update-privileges.ts';
 import { lacksPrivileges } from '../../install/privileges/plan.ts';
@@ -41,7 +41,7 @@ export async function addNewGuests(
   const { dir, flags, invocation, log } = context;
   const { runtime, signal } = invocation;
   const listed = Object.values(guests).filter((guest) => guest.cluster === cluster.name);
-  const { api } = await connectCluster(cluster, invocation);
+  const { api, tokenId } = await connectCluster(cluster, invocation);
   try {
     const before9 = Number.parseInt(await api.version({ signal }), 10) < 9;
     const granted = await api.inspect.privileges({ signal });
@@ -63,9 +63,7 @@ export async function addNewGuests(
       token: '',
       tls: cluster.tls,
       pinned: new Map(),
-      // New guests inherit the storages of the first file, on which the token has its privileges.
-      backupStorage: { storage: chooseStorage(surveyed, 'backup', undefined).storage, review: null },
-      restoreStorage: { storage: chooseStorage(surveyed, 'rootdir', undefined).storage, review: null },
+      ...(await chooseAddedStorages(surveyed, { cluster, inventory, tokenId }, context)),
       taken: Object.keys(guests),
     });
     const state = await readExistingState(context);

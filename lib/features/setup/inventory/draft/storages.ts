@@ -201,3 +201,27 @@ export function storagesOfChoice(choice: StorageChoice): string[] {
   ]);
   return [...new Set(all)].filter((storage) => storage !== NO_STORAGE);
 }
+
+/** The storages of guests that join an existing file. Each guest names its own, since that file's defaults may be others. */
+export function storagesOfAddedGuests(surveyed: SurveyedCluster, content: Content): StorageChoice {
+  const candidates = storageCandidates(surveyed, content);
+  const own = includedGuests(surveyed).flatMap((guest): [number, NodeStorages][] => {
+    const found =
+      content === 'backup'
+        ? ownBackupStorage(guest, surveyed, NO_STORAGE, candidates)
+        : ownDiskStorages(guest, surveyed, { storage: NO_STORAGE });
+    return found === null ? [] : [[guest.vmid, found]];
+  });
+  return { storage: candidates[0]?.storage ?? NO_STORAGE, byGuest: new Map(own), review: null };
+}
+
+/** The storages that guests or their backup jobs use, and that the survey could not see. */
+export function unseenStorages(surveyed: SurveyedCluster): string[] {
+  const used = includedGuests(surveyed).flatMap((guest) => [
+    ...(guest.storage === undefined ? [] : [guest.storage]),
+    ...(surveyed.jobs ?? []).flatMap(({ storage }) =>
+      typeof storage === 'string' && isBackedUpTo(storage, guest, surveyed) ? [storage] : [],
+    ),
+  ]);
+  return [...new Set(used)].filter((id) => !surveyed.storages.some(({ storage }) => storage === id));
+}
