@@ -225,7 +225,10 @@ function requiredPrivileges(cluster: ClusterContext): RequiredPrivileges[] {
   return [...new Map(found.map((n) => [`${n.path} ${n.role} ${n.purpose}`, n])).values()];
 }
 
-/** A node's own bridges are in the zone localnetwork. A token without privileges on a vnet sees neither the vnet nor its zone. */
+/**
+ * A node's own bridges are in the zone localnetwork. A token without privileges on a vnet sees neither the vnet nor its
+ * zone.
+ */
 function zoneOf(bridge: string, { facts, view }: ClusterContext): string {
   const known = (view?.nodes ?? []).flatMap(({ bridges }) => bridges ?? []);
   const isLocal = /^vmbr\d+$/.test(bridge) || known.length === 0 || known.some(({ name }) => name === bridge);

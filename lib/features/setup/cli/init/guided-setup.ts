@@ -58,7 +58,10 @@ export async function runGuidedSetup(setup: GuidedSetup): Promise<string[]> {
   ];
 }
 
-/** Gives the guests that were added to a known cluster their first backup and test restore. Returns their state, in lines. */
+/**
+ * Gives the guests that were added to a known cluster their first backup and test restore. Returns their state, in
+ * lines.
+ */
 export async function protectAddedGuests(setup: GuidedSetup): Promise<string[]> {
   const { containers: guests, standalone } = setup.result.draft;
   const added = new Set(guests.map(({ name }) => name));
@@ -110,7 +113,10 @@ function askOrDefault({ asker, flags }: InitContext, question: string, fallback:
   return asker === null || flags.yes ? Promise.resolve(fallback) : askYesNo(asker, question, fallback);
 }
 
-/** Offers all safe fixes and the test restore in one question, which keeps the setup short. Returns whether they were accepted. */
+/**
+ * Offers all safe fixes and the test restore in one question, which keeps the setup short. Returns whether they were
+ * accepted.
+ */
 async function offerFixes({ diagnosis }: SetupDiagnosis, { context, run }: GuidedSetup): Promise<boolean> {
   const { invocation, log } = context;
   const unfixed: string[] = [];

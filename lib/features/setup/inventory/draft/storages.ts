@@ -68,8 +68,8 @@ function freeBytes({ total, used }: StorageView): number {
 export const NO_STORAGE = 'CHANGE-ME';
 
 /**
- * Chooses the storage for backups or copies, with the nodes and guests that need another, and reports what speaks against it.
- * `wanted`: the operator's choice, which applies to all guests.
+ * Chooses the backup or restore storage, with the nodes and guests that need a different one, and reports its
+ * drawbacks. `wanted`: the operator's choice, which applies to all guests.
  */
 export function chooseStorage(
   surveyed: SurveyedCluster,
@@ -132,7 +132,7 @@ function ownBackupStorage(
   return found === undefined ? null : { storage: found.storage };
 }
 
-/** The storages like the one that the guest is on, if they differ from the defaults on any node. */
+/** The storages that best match the guest's current one, if they differ from the defaults on any node. */
 function ownDiskStorages(
   guest: SurveyedGuest,
   surveyed: SurveyedCluster,
@@ -158,7 +158,8 @@ function storagesByNode(
 ): NodeStorages {
   const like = storages.find((entry) => entry.storage === storage);
   const onNodes = nodes.flatMap(({ name, online }): [string, string][] => {
-    // A storage without a list of nodes is listed for all, also where its pool does not exist. A share may be down just now.
+    // A storage without a node list is listed on all nodes, even where its pool does not exist. A share may be
+    // temporarily down.
     const there = storages.filter(
       (entry) => entry.node === name && (entry.active || entry.shared || !online),
     );
@@ -168,7 +169,7 @@ function storagesByNode(
   return onNodes.length === 0 ? { storage } : { storage, onNodes: Object.fromEntries(onNodes) };
 }
 
-/** Of one node's storages, the one most like `like` that takes these content types; undefined: there is none. */
+/** The storage of one node that best matches `like` and accepts these content types; undefined: there is none. */
 export function storageForNode(
   there: readonly StorageView[],
   like: Pick<StorageView, 'storage' | 'type' | 'shared'>,
