@@ -5,33 +5,36 @@ import type { NodeView } from '../../model/cluster/observation.ts';
 import type { StorageView } from '../../model/cluster/storage.ts';
 
 export interface RestoreIssue {
-  /** The problem in one sentence without a full stop: `mp0 (/data) is a bind mount of /srv/data, which a token cannot restore`. */
+  /**
+   * The problem in one sentence without a full stop: `mp0 (/data) is a bind mount of /srv/data, which a token cannot
+   * restore`.
+   */
   readonly what: string;
-  /** The step for a person; null: only another node helps. */
+  /** The operator's fix; null: only another node helps. */
   readonly fix: string | null;
   /**
-   * `loses`: the restore works, but the copy lacks a part of the original, or may miss something on its node. `tight`: it works
-   * as long as the guests there don't take everything that they may.
+   * `loses`: the restore works, but the copy lacks part of the original, or may lack something on its node. `tight`: it
+   * works as long as the guests there don't use their full limits.
    */
   readonly severity: 'blocks' | 'loses' | 'tight';
 }
 
 /** Why a node can't take the copy. */
 export type Blocker = Pick<RestoreIssue, 'what' | 'fix'> & {
-  /** The reason passes by itself after a while. */
+  /** The obstacle will clear with time. */
   readonly waits?: true;
   /** Selects the advice when no node has a `fix`. */
   readonly cause?: 'current-node' | 'offline' | 'backup-storage' | 'vmid-taken';
 };
 
-/** Rights of the token that only some restores need; null: not read. */
+/** Token privileges that only some restores need; null: not read. */
 export type RestorePrivileges = Pick<RestoreTarget, 'maySysModify' | 'mayNameDisks' | 'mappingGrants'>;
 
 /** The least that a copy needs, whatever its limits are; null: not known. Bytes. */
 export interface ResourceNeeds {
   /** The memory limit. */
   readonly memory: number | null;
-  /** Memory that the container used when it was last seen to run. */
+  /** The guest's memory use when it was last seen running. */
   readonly memoryUsed: number | null;
   /** The space that its disks are known to need on a storage. */
   readonly disk: (storage: StorageView) => number;
@@ -55,13 +58,13 @@ export interface RestoreTarget extends Readonly<NodeHardware> {
   /** Bytes. */
   readonly memory: {
     readonly total: number | null;
-    /** Memory in use, and memory that others may still take. */
+    /** Memory in use, and memory reserved for other copies. */
     readonly used: number | null;
     readonly promised: number;
-    /** The part that can't be freed as caches can: the memory of its guests, and of those that are on their way. */
+    /** The part that, unlike caches, cannot be reclaimed: the memory of the node's guests and of incoming ones. */
     readonly held: number;
   };
-  /** The processor, as `uname -m` says (`x86_64`); null: not read. */
+  /** The CPU architecture, as `uname -m` reports it (`x86_64`); null: not read. */
   readonly machine: string | null;
   /** Machine types that the node's QEMU knows, and flags of its processor, for virtual machines; null: not read. */
   readonly machines: readonly string[] | null;
@@ -81,12 +84,12 @@ export function blockingIssue(what: string, fix: string | null): RestoreIssue {
   return { what, fix, severity: 'blocks' };
 }
 
-/** An issue of little room: the restore works, but there is less than the copy may take. */
+/** A capacity warning: the restore works, but less is free than the copy may use. */
 export function capacityWarning(what: string, fix: string | null): RestoreIssue {
   return { what, fix, severity: 'tight' };
 }
 
-/** An issue of a loss: the restore works, but something is missing afterwards. */
+/** A loss: the restore works, but the copy lacks something. */
 export function lossIssue(what: string, fix: string | null): RestoreIssue {
   return { what, fix, severity: 'loses' };
 }
