@@ -1,4 +1,4 @@
-/** Adds details to a cluster's view, for containers that are in trouble or have more than one copy. Reads only. */
+/** Adds details to a cluster's view, for guests that are not healthy or have more than one copy. Read-only. */
 import { storedKind } from '../model/cluster/guest-kind.ts';
 import { apiResponds } from '../model/cluster/node-online.ts';
 import pLimit from 'p-limit';
@@ -9,10 +9,13 @@ import type { ClusterView, NodeView } from '../model/cluster/observation.ts';
 import type { CallOptions } from '../pve/http/transport.ts';
 import { CONCURRENCY, NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
 
-/** How long a look waits for a node to say whether a container runs. One that is starting would make the whole look too old. */
+/**
+ * How long a poll waits for a node to report whether a guest is running. Waiting for a guest that is starting would
+ * make the whole poll too old.
+ */
 const STATUS_TIMEOUT_MS = 4_000;
 
-/** Adds what is read of single guests from their own nodes. Guests whose node does not answer are left out. */
+/** Adds the details of individual guests, read from their own nodes. Skips guests whose node does not respond. */
 export async function addDetails(
   view: ClusterView,
   wanted: readonly { node: string; vmid: number }[],
@@ -21,7 +24,7 @@ export async function addDetails(
   const limit = pLimit(CONCURRENCY);
   const missing = wanted.filter((w) => detailOf(view, w) === undefined && apiResponds(view, w.node));
   const unique = new Map(missing.map((w) => [`${w.node}/${w.vmid}`, w]));
-  // The line of a resting copy is known already. If the copy is read now, its new line replaces the old one.
+  // The lineage line of a stopped copy may be cached. If the copy is read now, its new line replaces the cached one.
   const old = new Map(
     [...unique].map(([key, w]) => [key, lineagesAt(view, w.vmid).find((l) => l.node === w.node)]),
   );
@@ -47,7 +50,9 @@ export async function addDetails(
   view.details.sort((a, b) => a.vmid - b.vmid || (a.node < b.node ? -1 : 1));
 }
 
-/** Adds the start and stop tasks of these nodes and their containers. The user of such a task tells why something is down. */
+/**
+ * Adds the start and stop tasks of these nodes and their guests. The user of such a task shows why something is down.
+ */
 export async function addPowerTasks(
   view: ClusterView,
   nodes: ReadonlySet<string>,
@@ -59,7 +64,7 @@ export async function addPowerTasks(
   const unresponsive = [...nodes].filter((name) => !responds(name));
   const reads = [
     ...[...nodes].filter(responds).map((name) => api.nodePowerTasks(name, options)),
-    // A silent node can't be asked, but the cluster still lists its last tasks.
+    // An unresponsive node can't be queried, but the cluster still lists its last tasks.
     ...(unresponsive.length === 0 ? [] : [api.powerTasks(options)]),
   ];
   const lists = await Promise.all(
@@ -67,7 +72,7 @@ export async function addPowerTasks(
       try {
         return await read;
       } catch (error) {
-        // Without the right to see others' tasks, or without an answer, they stay unknown.
+        // Without the privilege to see other users' tasks, or without a response, the tasks stay unknown.
         rethrowUnlessRequestFailed(error, signal);
         return [];
       }
@@ -79,8 +84,8 @@ export async function addPowerTasks(
 }
 
 /**
- * Adds the special rights of the token, to write HA entries (the guard) and to restore privileged containers, and the nodes
- * where a root shell can help.
+ * Adds the token's special privileges, to write HA entries (the autostart block) and to restore privileged containers,
+ * and the nodes where a root shell can be used.
  */
 export async function addPrivileges(view: ClusterView, { api, cluster, signal }: ViewDeps): Promise<void> {
   if (cluster.shell !== null)
@@ -90,7 +95,7 @@ export async function addPrivileges(view: ClusterView, { api, cluster, signal }:
   try {
     const granted = await api.permissions({ signal });
     view.mayGuard = granted['/']?.includes('Sys.Console') ?? false;
-    // Before 9 a token needs no such right to restore a privileged container (PROXMOX.md).
+    // Before Proxmox VE 9 a token does not need Sys.Modify to restore a privileged container (PROXMOX.md).
     const versions = [view.version, ...view.nodes.map(({ version }) => version?.text)];
     const needsSysModify = versions.some((text) => Number.parseInt(text ?? '', 10) >= 9);
     view.maySysModify = !needsSysModify || granted['/']?.includes('Sys.Modify') === true;
@@ -103,7 +108,10 @@ export async function addPrivileges(view: ClusterView, { api, cluster, signal }:
   }
 }
 
-/** Adds each node's version, as the node says itself. For a node that is silent, or was asked not long ago, the last answer counts. */
+/**
+ * Adds each node's version as the node reports it. For an unresponsive or recently queried node, the last known version
+ * is used.
+ */
 export async function addVersions(
   view: ClusterView,
   known: Readonly<Record<string, NonNullable<NodeView['version']>>>,
@@ -122,7 +130,7 @@ export async function addVersions(
           // While a guest is in trouble, `addNodeFacts` reads the bridges.
           staleMs > 0 ? readUplinks(node.name, { api, signal }) : undefined,
         ]);
-        // The time zone hardly ever changes, so it is read once, and again when something is in trouble.
+        // The time zone hardly ever changes, so it is read once, and again only when a failover may be due.
         const before = node.version?.zone;
         node.version = { text, readAt: now, ...(before === undefined ? {} : { zone: before }) };
         if (uplinks !== undefined) node.version.uplinks = uplinks;
@@ -150,7 +158,7 @@ async function readUplinks(
   }
 }
 
-/** Adds the time when each node was started. If it can't be read, it stays unknown. */
+/** Adds each node's boot time. If it can't be read, it stays unknown. */
 export async function addBootTimes(view: ClusterView, { api, signal }: ViewDeps): Promise<void> {
   await Promise.all(
     view.nodes.map(async (node) => {
@@ -189,8 +197,8 @@ export async function addNodeFacts(
 }
 
 /**
- * Asks a node for the sizes that the cluster's list lacks while pvestatd doesn't report: unknown ones would let any copy fit.
- * Shared storages are not asked, since one that hangs is the usual cause.
+ * Queries a node for the sizes that the cluster's list lacks while pvestatd doesn't report: with unknown sizes any copy
+ * would appear to fit. Shared storages are skipped, since a hung one is the usual cause.
  */
 async function addSizes(
   view: ClusterView,
