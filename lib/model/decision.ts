@@ -94,8 +94,8 @@ export const ResourceDemand = z.object({
   /** Bytes by storage of the target: the size that its disks may grow to. */
   disks: z.record(z.string(), z.number()),
   /**
-   * By storage of the first target: the bytes that the restore is known to write, and the storage's use at which it begins,
-   * after the restores that were decided earlier. Absent: not known.
+   * By storage of the first target: the bytes that the restore is known to write, and the storage's use at which it
+   * begins, after the restores that were decided earlier. Absent: not known.
    */
   needs: z
     .record(z.string(), z.object({ bytes: z.number(), node: z.string(), usedBefore: z.number() }))
@@ -146,7 +146,10 @@ export const FailoverAction = z.object({
     'config-moved',
     'nothing-to-do',
   ]),
-  /** A planned move of a stopped container: restored, not started. Who stopped it decides whether it may be started later. */
+  /**
+   * A planned move of a stopped container: restored, not started. Who stopped it decides whether it may be started
+   * later.
+   */
   stopped: z.enum(['by-hand', 'by-itself']).optional(),
   /** The view is outdated and lacks `from`. It shows this older copy as current, so that copy is stopped first. */
   stopsOlder: Copy.optional(),

@@ -1,4 +1,7 @@
-/** Parts of messages that some views omit as redundant. The writer and the view share them, so they can be reworded here. */
+/**
+ * Parts of messages that some views omit as redundant. The writer and the view share them, so they can be reworded
+ * here.
+ */
 
 /** Follows an endpoint or a user. Omitted under a heading that names the cluster. */
 export function clusterSuffix(cluster: string): string {

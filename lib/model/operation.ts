@@ -53,8 +53,8 @@ export const StepRecord = z.object({
   /** A sentence: the result, or why the step failed. */
   note: z.string(),
   /**
-   * How a completed step differs from an ordinary success; read it through step-note.ts. `skipped`: it had nothing to do.
-   * `kept`: the copy was not deleted. `only-runs`: the copy stayed up, and no service was checked.
+   * How a completed step differs from an ordinary success; read it through step-note.ts. `skipped`: it had nothing to
+   * do. `kept`: the copy was not deleted. `only-runs`: the copy stayed up, and no service was checked.
    */
   result: z.enum(['warning', 'skipped', 'kept', 'only-runs']).optional(),
   task: TaskRecord.nullable(),
@@ -95,7 +95,10 @@ export const Operation = z.object({
   status: z.enum(['running', 'done', 'cancelled', 'failed', 'error']),
   reason: z.string(),
   inventory: z.string(),
-  /** The resolved inventory entry it started with (opaque here; model/inventory/protected-guest-schema.ts reads it back). */
+  /**
+   * The resolved inventory entry it started with (opaque here; model/inventory/protected-guest-schema.ts reads it
+   * back).
+   */
   entry: z.unknown(),
   action: FailoverAction.nullable(),
   lease: Lease,

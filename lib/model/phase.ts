@@ -1,7 +1,7 @@
 /**
- * The phases of an operation and the transitions between them. A journal stores no phase: the phase follows from its status,
- * its step names and five fields of its data, so the journals of every release have one. Only this file writes the status and
- * those fields. A transition changes the operation in memory, and the caller saves the journal.
+ * The phases of an operation and the transitions between them. A journal stores no phase: the phase follows from its
+ * status, its step names and five fields of its data, so the journals of every release have one. Only this file writes
+ * the status and those fields. A transition changes the operation in memory, and the caller saves the journal.
  */
 import type { RollbackCause, Operation, StepRecord } from './operation.ts';
 
@@ -19,9 +19,9 @@ const RUNNING = [
 export type Phase = (typeof RUNNING)[number] | 'ended';
 
 /**
- * Every transition: the phases that it leaves, and those that it can enter. The first three happen when `runStep` journals the
- * step, the others are the functions below. The scenarios check every journal write against this table. ProxWarden itself does
- * not, because a journal has to record what has happened even if that was unexpected.
+ * Every transition: the phases that it leaves, and those that it can enter. The first three happen when `runStep`
+ * journals the step, the others are the functions below. The scenarios check every journal write against this table.
+ * ProxWarden itself does not, because a journal has to record what has happened even if that was unexpected.
  */
 export const TRANSITIONS = {
   beginStop: { from: ['preparing'], to: ['stopping'] },
@@ -39,7 +39,9 @@ export const TRANSITIONS = {
   endOperation: { from: RUNNING, to: ['ended'] },
 } as const satisfies Record<string, { from: readonly Phase[]; to: readonly Phase[] }>;
 
-/** The current phase. Operations that neither move nor start a guest (a backup, a drill) are `working` until they end. */
+/**
+ * The current phase. Operations that neither move nor start a guest (a backup, a drill) are `working` until they end.
+ */
 export function phaseOf(op: Operation): Phase {
   const { kind, status, data } = op;
   if (status !== 'running') return 'ended';
@@ -53,7 +55,9 @@ export function phaseOf(op: Operation): Phase {
 
 type Steps = Pick<Operation, 'steps'>;
 
-/** The steps that show how far an operation has come, by their stored names. Later attempts add a suffix: `restore #2`. */
+/**
+ * The steps that show how far an operation has come, by their stored names. Later attempts add a suffix: `restore #2`.
+ */
 const MILESTONES = {
   fence: /^fence /,
   stopSource: /^stop source$/,
@@ -71,7 +75,10 @@ export function stepsAt({ steps }: Steps, milestone: Milestone): StepRecord[] {
   return steps.filter(({ name }) => MILESTONES[milestone].test(name));
 }
 
-/** Whether such a step has begun, whatever its result. Unlike the phase, this stays true during a rollback and after the end. */
+/**
+ * Whether such a step has begun, whatever its result. Unlike the phase, this stays true during a rollback and after the
+ * end.
+ */
 export function hasBegun(op: Steps, milestone: Milestone): boolean {
   return stepsAt(op, milestone).length > 0;
 }
@@ -99,8 +106,8 @@ export function hasRequestedStart(op: Operation): boolean {
 
 /**
  * Whether an operation is too far for a pause or maintenance to cancel it. During `preparing` a rollback costs nothing.
- * Afterwards (a node powered off, a source stopped, a restore begun) a half-done operation would be worse than either end, so it
- * continues. An operation that an operator has requested always continues.
+ * Afterwards (a node powered off, a source stopped, a restore begun) a half-done operation would be worse than either
+ * end, so it continues. An operation that an operator has requested always continues.
  */
 export function isPastSafeRollback(op: Pick<Operation, 'kind' | 'action' | 'steps'>): boolean {
   const isAutomatic = isInPlace(op) || (op.kind === 'failover' && op.action?.mode === 'automatic');
@@ -117,7 +124,10 @@ export function markCopyRemoved({ data }: Operation): void {
   data.restored = false;
 }
 
-/** From now on the copy may be running: it wins over the original and is never destroyed. Save the journal before the request. */
+/**
+ * From now on the copy may be running: it wins over the original and is never destroyed. Save the journal before the
+ * request.
+ */
 export function requestStart({ data }: Operation, copy: NonNullable<Operation['data']['live']>): void {
   data.startAsked = true;
   data.live = copy;

@@ -27,7 +27,9 @@ export function isWarning({ note, result }: Noted): boolean {
   return result === undefined ? note.startsWith(WARNING_PREFIX) : result === 'warning';
 }
 
-/** Whether a verification only waited for the guest to stay up, so that its duration is not the service's start time. */
+/**
+ * Whether a verification only waited for the guest to stay up, so that its duration is not the service's start time.
+ */
 export function verifiedOnlyRunning({ note, result }: Noted): boolean {
   return result === undefined ? note.endsWith(LEGACY_ONLY_RUNS) : result === 'only-runs';
 }

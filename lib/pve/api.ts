@@ -1,6 +1,6 @@
 /**
- * The requests that the rest of the program may make to a Proxmox VE cluster. There is one object per cluster; client.ts
- * implements it.
+ * The requests that the rest of the program may make to a Proxmox VE cluster. There is one object per cluster;
+ * client.ts implements it.
  */
 import type { NodeHardware } from '../model/cluster/node-hardware.ts';
 import type { GuestKind } from '../model/cluster/guest-kind.ts';
@@ -59,7 +59,10 @@ export interface RestoreRequest {
   readonly tags: readonly string[] | null;
   /** All mount points with their values, to replace the archive's; null: the archive's are used. */
   readonly mounts: Readonly<Record<string, string>> | null;
-  /** Replaces the stopped container that has the vmid, and destroys it first (PROXMOX.md, “A restore over a container”). Default: no. */
+  /**
+   * Replaces the stopped container that has the vmid, and destroys it first (PROXMOX.md, “A restore over a container”).
+   * Default: no.
+   */
   readonly force?: boolean;
   /** All NICs, `net0` and so on, to replace the archive's. */
   readonly nets?: Readonly<Record<string, string>>;
@@ -98,7 +101,9 @@ export interface DetailOptions extends CallOptions {
   readonly statusMs?: number;
 }
 
-/** The calls that can't change a cluster. All methods throw PveError; they rotate over the endpoints on network errors. */
+/**
+ * The calls that can't change a cluster. All methods throw PveError; they rotate over the endpoints on network errors.
+ */
 export interface PveReads {
   readonly cluster: string;
   readonly endpoints: readonly string[];
@@ -144,7 +149,10 @@ export interface PveReads {
 
   haResources(options?: CallOptions): Promise<HaEntry[]>;
   haGroups(options?: CallOptions): Promise<HaGroup[]>;
-  /** The last status that the LRMs wrote about themselves. `masterAt`: when the manager wrote its own state, epoch ms; null: never. */
+  /**
+   * The last status that the LRMs wrote about themselves. `masterAt`: when the manager wrote its own state, epoch ms;
+   * null: never.
+   */
   haLrms(options?: CallOptions): Promise<{ masterAt: number | null; words: LrmStatus[] }>;
   /** Nodes that are in HA maintenance mode, or for which it was requested. */
   haMaintenance(options?: CallOptions): Promise<string[]>;
@@ -175,7 +183,9 @@ export interface PveReads {
   ): Promise<Record<string, string>>;
   taskStatus(upid: string, options?: CallOptions): Promise<TaskStatus>;
   taskLog(upid: string, options?: CallOptions & { start?: number }): Promise<string[]>;
-  /** Tasks on a node, of one vmid or of all, that were started at or after `since` (epoch ms), including running ones. */
+  /**
+   * Tasks on a node, of one vmid or of all, that were started at or after `since` (epoch ms), including running ones.
+   */
   tasks(
     node: string,
     filter: { vmid?: number; since: number; type?: string },
@@ -269,7 +279,9 @@ export interface PveApi extends PveReads {
    * Reboots or shuts down an online node, guests first, starting some seconds later. Needs Sys.PowerMgmt on the node.
    */
   powerNode(node: string, command: 'reboot' | 'shutdown', options?: CallOptions): Promise<void>;
-  /** Sets how long the node waits at boot before it starts its guests; 0 removes the setting. Needs Sys.Modify on `/`. */
+  /**
+   * Sets how long the node waits at boot before it starts its guests; 0 removes the setting. Needs Sys.Modify on `/`.
+   */
   setOnbootDelay(node: string, seconds: number, options?: CallOptions): Promise<void>;
   /** Asks the node to interrupt a task of this token (for another's: Sys.Modify). The task ends soon afterwards. */
   stopTask(upid: string, options?: CallOptions): Promise<void>;

@@ -1,4 +1,7 @@
-/** Builds every call that changes something, with the exact parameters. They never contain `skiplock`, `unique` or `start`. */
+/**
+ * Builds every call that changes something, with the exact parameters. They never contain `skiplock`, `unique` or
+ * `start`.
+ */
 import { guestLabel, type GuestRef } from '../model/cluster/guest-kind.ts';
 import { storageOf } from '../model/cluster/volid.ts';
 import { PveError } from '../util/errors.ts';
@@ -55,8 +58,9 @@ export function vzdumpCall(node: string, request: Request<'vzdump'> & GuestRef):
 }
 
 /**
- * Writes notes as a template of one line: backslashes and line breaks are escaped, and the escaped text has a limit. Text that
- * looks like a variable is split: PVE would fill it in, or refuse one that it doesn't know (PVE's source; unmeasured).
+ * Writes notes as a template of one line: backslashes and line breaks are escaped, and the escaped text has a limit.
+ * Text that looks like a variable is split: PVE would fill it in, or refuse one that it doesn't know (PVE's source;
+ * unmeasured).
  */
 function notesTemplate(notes: string): string {
   let escaped = '';

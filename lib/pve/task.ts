@@ -178,9 +178,9 @@ function shortened(line: string): string {
 }
 
 /**
- * The volid of the archive that a vzdump wrote, from its log; null when the log names none. A file storage names the file; a
- * Proxmox Backup Server and (from 9.0 on; its source) other backup providers name the volume in their own way. It has to be at
- * the beginning of a line, since the log also has names of the guest's files.
+ * The volid of the archive that a vzdump wrote, from its log; null when the log names none. A file storage names the
+ * file; a Proxmox Backup Server and (from 9.0 on; its source) other backup providers name the volume in their own way.
+ * It has to be at the beginning of a line, since the log also has names of the guest's files.
  */
 export function createdArchive(log: readonly string[], storage: string): string | null {
   for (const line of log.toReversed()) {

@@ -149,9 +149,9 @@ export function isResumable(
 }
 
 /*
- * Error policies. A catch clause that continues after a failure begins with one of these calls, unless it tests for one specific
- * condition (ENOENT, a 403, a held lock). `signal` is the one that the failed work listened to. The signal decides what is an
- * interruption, not the error's class: an aborted request throws PveError too.
+ * Error policies. A catch clause that continues after a failure begins with one of these calls, unless it tests for one
+ * specific condition (ENOENT, a 403, a held lock). `signal` is the one that the failed work listened to. The signal
+ * decides what is an interruption, not the error's class: an aborted request throws PveError too.
  */
 
 /**
@@ -167,8 +167,9 @@ export function rethrowUnlessRequestFailed(
 }
 
 /**
- * "A step may fail": returns for an expected failure inside an operation, so that the caller can record it and continue. Rethrows
- * what must stop this process's work on the operation: a lost lock or lease, an unwritable journal, a postponement.
+ * "A step may fail": returns for an expected failure inside an operation, so that the caller can record it and
+ * continue. Rethrows what must stop this process's work on the operation: a lost lock or lease, an unwritable journal,
+ * a postponement.
  */
 export function rethrowUnlessStepFailed(
   error: unknown,
@@ -179,8 +180,8 @@ export function rethrowUnlessStepFailed(
 }
 
 /**
- * What both policies share: bugs and interruptions are rethrown. Call it directly only around a whole job (one guest of several,
- * one run of a loop), where even a lost lock ends that job alone.
+ * What both policies share: bugs and interruptions are rethrown. Call it directly only around a whole job (one guest of
+ * several, one run of a loop), where even a lost lock ends that job alone.
  */
 export function rethrowUnlessExpected(
   error: unknown,

@@ -13,8 +13,8 @@ export function addTo<K, T>(lists: Map<K, T[]>, key: K, nullable: T): void {
 }
 
 /**
- * Groups elements by their key, in the order given; keys are in the order in which they first come. Like `Map.groupBy`, which
- * Node 20 lacks.
+ * Groups elements by their key, in the order given; keys are in the order in which they first come. Like `Map.groupBy`,
+ * which Node 20 lacks.
  */
 export function groupBy<K, T>(all: Iterable<T>, keyOf: (nullable: T) => K): Map<K, T[]> {
   const groups = new Map<K, T[]>();

@@ -12,8 +12,8 @@ export class NotAFileError extends Error {
 }
 
 /**
- * Reads a regular file: its mode, and its bytes up to one more than `most`. It does not wait for a pipe. Throws the system's
- * error, or NotAFileError. `follow` false: a symbolic link is refused (ELOOP).
+ * Reads a regular file: its mode, and its bytes up to one more than `most`. It does not wait for a pipe. Throws the
+ * system's error, or NotAFileError. `follow` false: a symbolic link is refused (ELOOP).
  */
 export function readRegularFile(
   path: string,

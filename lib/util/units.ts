@@ -12,7 +12,9 @@ function has<T extends object>(table: T, key: string | undefined): key is keyof 
   return key !== undefined && Object.hasOwn(table, key);
 }
 
-/** `500ms`, `90s`, `15m`, `24h` or `7d` as milliseconds. Throws InputError for anything else, a missing unit included. */
+/**
+ * `500ms`, `90s`, `15m`, `24h` or `7d` as milliseconds. Throws InputError for anything else, a missing unit included.
+ */
 export function parseDuration(text: string): number {
   const [, digits, unit] = /^(\d+)([a-z]+)$/.exec(text) ?? [];
   if (digits === undefined || !has(MS, unit)) {

@@ -1,7 +1,7 @@
 /**
- * The boot hold: a systemd drop-in that delays a node's `onboot` guests. A node that boots before the others gets quorum about
- * two seconds before it gets their configs, and would start originals that were failed over while it was off (PROXMOX.md,
- * “Outdated config database”).
+ * The boot hold: a systemd drop-in that delays a node's `onboot` guests. A node that boots before the others gets
+ * quorum about two seconds before it gets their configs, and would start originals that were failed over while it was
+ * off (PROXMOX.md, “Outdated config database”).
  */
 export const HOLD_SECONDS = 15;
 
@@ -12,8 +12,9 @@ const DROP_IN_DIRECTORY = 'systemd/system/pve-guests.service.d';
 export const HOLD_FILE = `${DROP_IN_DIRECTORY}/proxwarden-boot-hold.conf`;
 
 /**
- * Contains no quotes, since it is quoted once for systemd and once for a shell. Quorum is read as `startall` reads it, from the
- * mode of /etc/pve/local. While pmxcfs restarts, /etc/pve is empty, which must not be taken for a node without a cluster.
+ * Contains no quotes, since it is quoted once for systemd and once for a shell. Quorum is read as `startall` reads it,
+ * from the mode of /etc/pve/local. While pmxcfs restarts, /etc/pve is empty, which must not be taken for a node without
+ * a cluster.
  */
 const SCRIPT = [
   'n=0; last=;',

@@ -21,7 +21,10 @@ export const Mount = z.object({
    * `backup=0`.
    */
   backup: z.boolean(),
-  /** A disk that is passed through to a VM and lacks `backup=0`: vzdump copies all of it, and a restore creates a volume. */
+  /**
+   * A disk that is passed through to a VM and lacks `backup=0`: vzdump copies all of it, and a restore creates a
+   * volume.
+   */
   dumped: z.literal(true).optional(),
   /** The other options as they are written: `acl`, `mountoptions`, `quota`, `replicate`, `ro`, `shared`, … */
   options: z.record(z.string(), z.string()),

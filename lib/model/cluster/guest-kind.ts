@@ -37,7 +37,10 @@ export function guestCommand({ vmid, type = 'lxc' }: GuestRef, verb: string, opt
   return `${KINDS[type].program} ${verb} ${vmid}${options === undefined ? '' : ` ${options}`}`;
 }
 
-/** The actions on a guest that a node carries out as tasks. `suspend` hibernates a virtual machine: its memory goes to a disk. */
+/**
+ * The actions on a guest that a node carries out as tasks. `suspend` hibernates a virtual machine: its memory goes to a
+ * disk.
+ */
 export type TaskVerb =
   | 'start'
   | 'stop'

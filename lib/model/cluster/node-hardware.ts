@@ -14,7 +14,10 @@ export const NodeHardware = z.object({
   /** The number of logical processors. */
   cpus: z.number().optional(),
   swapBytes: z.number().optional(),
-  /** The mappings with an entry for the node. `path`: `/mapping/pci/gpu`. `takenBy`: the running VMs that leave no device free. */
+  /**
+   * The mappings with an entry for the node. `path`: `/mapping/pci/gpu`. `takenBy`: the running VMs that leave no
+   * device free.
+   */
   mappings: z
     .array(
       z.object({
@@ -32,7 +35,10 @@ export const NodeHardware = z.object({
 });
 export type NodeHardware = z.infer<typeof NodeHardware>;
 
-/** The addresses in a `hostpci` value or a mapping's entry, with their domain. One without a function means all functions. */
+/**
+ * The addresses in a `hostpci` value or a mapping's entry, with their domain. One without a function means all
+ * functions.
+ */
 export function pciAddresses(value: string): string[] {
   const host = value.split(',').find((part) => part.startsWith('host=') || !part.includes('='));
   const addresses = host?.replace('host=', '').toLowerCase().split(';') ?? [];

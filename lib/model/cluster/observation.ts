@@ -215,7 +215,10 @@ export const ClusterView = z.object({
   mayNameDisks: z.boolean().nullable().default(null),
   /** The paths on which the token has Mapping.Use; undefined: not read. */
   mappingGrants: z.array(z.string()).optional(),
-  /** The token lacks VM.Config.Network on `/vms`, which a restore onto another bridge needs. Absent: it has it, or unknown. */
+  /**
+   * The token lacks VM.Config.Network on `/vms`, which a restore onto another bridge needs. Absent: it has it, or
+   * unknown.
+   */
   lacksNetworkPrivilege: z.literal(true).optional(),
   /** Lineage lines of all guests tagged `proxwarden`, and where they were found. */
   lineages: z.array(

@@ -1,4 +1,7 @@
-/** The node setting that delays `startall` at every boot. In that time ProxWarden turns off the onboot of failed-over originals. */
+/**
+ * The node setting that delays `startall` at every boot. In that time ProxWarden turns off the onboot of failed-over
+ * originals.
+ */
 export const ONBOOT_DELAY_KEY = 'startall-onboot-delay';
 export const ONBOOT_DELAY_SECONDS = 120;
 

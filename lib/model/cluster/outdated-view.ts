@@ -10,8 +10,8 @@ export const OutdatedEntry = z.object({
   container: z.string(),
   copy: Copy,
   /**
-   * `missed`: no node of the quorum saw the failover, so an offline node has newer configs. `lost`: the copy's node is online, but
-   * an outdated database has replaced its own.
+   * `missed`: no node of the quorum saw the failover, so an offline node has newer configs. `lost`: the copy's node is
+   * online, but an outdated database has replaced its own.
    */
   cause: z.enum(['missed', 'lost']),
   /** For `lost`: the volumes with the copy's vmid on its node; absent: they could not be listed. */
@@ -39,7 +39,9 @@ export function outdatedCopy(
   return outdatedAt(clusters[copy?.cluster ?? ''], copy);
 }
 
-/** The entries that show that an offline node has newer configs. Any write here would be lost, or would displace them. */
+/**
+ * The entries that show that an offline node has newer configs. Any write here would be lost, or would displace them.
+ */
 export function missedFailoversIn(view: View | undefined): OutdatedEntry[] {
   return view?.outdated?.filter(({ cause }) => cause === 'missed') ?? [];
 }

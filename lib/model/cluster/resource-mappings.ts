@@ -1,6 +1,6 @@
 /**
- * Resource mappings: a cluster's names for devices and directories of its nodes. Restoring a guest that uses one needs a
- * privilege for it.
+ * Resource mappings: a cluster's names for devices and directories of its nodes. Restoring a guest that uses one needs
+ * a privilege for it.
  */
 import { keyRule, type MappingType } from './config-keys.ts';
 import type { ArchivedConfig } from './guest-config.ts';
@@ -14,8 +14,8 @@ export type Device = ArchivedConfig['devices'][number];
 export const RANDOM_DEVICE = '/dev/hwrng';
 
 /**
- * A token can neither restore nor delete a PCI device that is named by its address. So the restore replaces it with this mapping,
- * which a token may delete. The mapping does not exist, so the copy cannot start until it is deleted.
+ * A token can neither restore nor delete a PCI device that is named by its address. So the restore replaces it with
+ * this mapping, which a token may delete. The mapping does not exist, so the copy cannot start until it is deleted.
  */
 const PLACEHOLDER = 'mapping=proxwarden-removed';
 
@@ -51,7 +51,10 @@ export function isDeletedFromCopy({ key }: Device, acceptLoss: readonly string[]
   return keyRule('qemu', key)?.removal === 'delete' && acceptLoss.includes(key);
 }
 
-/** The value that the restore call sets in place of a device that only root may restore; null: the archive's value applies. */
+/**
+ * The value that the restore call sets in place of a device that only root may restore; null: the archive's value
+ * applies.
+ */
 export function replacementOf(device: Device, acceptLoss: readonly string[]): string | null {
   if (isHostUsbDevice(device)) return 'spice';
   return isDeletedFromCopy(device, acceptLoss) && mappingOf(device) === null ? PLACEHOLDER : null;

@@ -14,7 +14,9 @@ export const StorageView = z.object({
   used: z.number().nullable(),
   /** dir, nfs, lvmthin, pbs …; null or undefined: not reported. */
   type: z.string().nullish(),
-  /** A ZFS storage without `sparse` reserves the whole size of a VM's disk. Absent: it does not, or that was not read. */
+  /**
+   * A ZFS storage without `sparse` reserves the whole size of a VM's disk. Absent: it does not, or that was not read.
+   */
   reservesVmDisks: z.literal(true).optional(),
 });
 export type StorageView = z.infer<typeof StorageView>;
@@ -40,7 +42,10 @@ export const BackupView = z.object({
    */
   clock: z.object({ aheadMs: z.number(), isSure: z.boolean() }).optional(),
   size: z.number(),
-  /** The size of a container's archive before compression. Only the backup's log has it, which only `doctor` and `audit` read. */
+  /**
+   * The size of a container's archive before compression. Only the backup's log has it, which only `doctor` and `audit`
+   * read.
+   */
   unpackedBytes: z.number().optional(),
   notes: z.string(),
   protected: z.boolean(),

@@ -8,7 +8,10 @@ import { Copy } from '../decision.ts';
 export const AbandonedCopy = Copy.extend({
   /** The copy is known to be that operation's own, and its start was never requested. */
   unstarted: z.literal(true).optional(),
-  /** The node's task list does not prove that these are untouched remains of that restore, so only an operator deletes them. */
+  /**
+   * The node's task list does not prove that these are untouched remains of that restore, so only an operator deletes
+   * them.
+   */
   unproven: z.literal(true).optional(),
 });
 export type AbandonedCopy = z.infer<typeof AbandonedCopy>;

@@ -40,7 +40,10 @@ export interface DrillHistory {
 
 export const DRILL_TAG = 'proxwarden-drill';
 
-/** Test copies and standbys get the vmids 999000000 to 999999999. A standby keeps its vmid when it takes over: see copies/guest-role.ts. */
+/**
+ * Test copies and standbys get the vmids 999000000 to 999999999. A standby keeps its vmid when it takes over: see
+ * copies/guest-role.ts.
+ */
 const FIRST_DRILL_VMID = 999 * POOL_STEP;
 const PREFIX = 'proxwarden-drill:';
 

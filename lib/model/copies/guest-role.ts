@@ -13,7 +13,8 @@ import { parseStandby, STANDBY_TAG } from './standby.ts';
  * - `copy`: a copy of a protected guest, current or old. It may contain data that exists nowhere else.
  * - `standby`: it waits to take over.
  * - `test`: it belongs to a drill or a rehearsal.
- * - `unknown`: it has a vmid for tests and standbys, and its notes were not read, or its restore has not written them yet.
+ * - `unknown`: it has a vmid for tests and standbys, and its notes were not read, or its restore has not written them
+ *   yet.
  * - `other`: an original, or a guest that ProxWarden has nothing to do with.
  */
 export type GuestRole = 'copy' | 'standby' | 'test' | 'unknown' | 'other';

@@ -161,7 +161,8 @@ export function composeDescription(parts: {
 
 /**
  * Whether a line was written for the guest in whose notes it was found. A copy stays the same copy when it is migrated.
- * The exception is a copy that still waits for its start: only the task list of its first node can show that it is unused.
+ * The exception is a copy that still waits for its start: only the task list of its first node can show that it is
+ * unused.
  */
 export function lineageMatchesGuest(
   line: Lineage,

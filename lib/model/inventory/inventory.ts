@@ -197,7 +197,10 @@ export interface ProtectedGuest {
   };
   /** By `CLUSTER/NODE`, the bridge of each named network there; undefined: no node of its clusters names any. */
   readonly bridges?: Readonly<Record<string, Readonly<Record<string, string>>>> | undefined;
-  /** Its place among the guests of all clusters that have its vmid; undefined: it has no other cluster, or no such guest. */
+  /**
+   * Its place among the guests of all clusters that have its vmid; undefined: it has no other cluster, or no such
+   * guest.
+   */
   readonly vmidShare?: { readonly index: number; readonly count: number } | undefined;
   /** By cluster, for each other cluster that `nodes` names. */
   readonly elsewhere: Readonly<Record<string, RemoteClusterSettings>>;
@@ -234,7 +237,9 @@ export interface Inventory {
 }
 
 export interface InventoryFallback {
-  /** Identifies the files, the places of their errors and the guests that are only watched, whatever the messages say. */
+  /**
+   * Identifies the files, the places of their errors and the guests that are only watched, whatever the messages say.
+   */
   readonly fingerprint: string;
   /** The errors, with file and line. */
   readonly why: string;

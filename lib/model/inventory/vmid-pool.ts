@@ -92,8 +92,9 @@ export function* epochsAfter(guest: Owner, highest: number): Generator<number> {
 }
 
 /**
- * Sorts vmids so that guests with the same original vmid prefer different ones. Proxmox VE prunes by vmid, so the backup
- * job of one node would delete the backups of an equal vmid on another node. `placeOf`: a vmid's place in its series, from 0.
+ * Sorts vmids so that guests with the same original vmid prefer different ones. Proxmox VE prunes by vmid, so the
+ * backup job of one node would delete the backups of an equal vmid on another node. `placeOf`: a vmid's place in its
+ * series, from 0.
  */
 export function ownShareFirst(
   vmids: readonly number[],

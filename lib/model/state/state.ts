@@ -1,4 +1,7 @@
-/** The state that is kept between runs. The cluster is the truth about incarnations; the state only caches and counts. */
+/**
+ * The state that is kept between runs. The cluster is the source of truth about copies; the state only caches and
+ * counts.
+ */
 import { GuestKind } from '../cluster/guest-kind.ts';
 import * as z from 'zod';
 import { NodeVersion } from '../cluster/node-version.ts';
@@ -17,7 +20,10 @@ import { PairCheck } from '../cluster/pair.ts';
 
 export { emptyGuestState, emptyState, SYSTEM_AUTHOR } from './empty-state.ts';
 
-/** A copy that need not be read in every run. Its node has reported its tags and its lineage line (null: an original has none). */
+/**
+ * A copy that need not be read in every run. Its node has reported its tags and its lineage line (null: an original has
+ * none).
+ */
 export const CachedCopy = z.object({
   readAt: z.number(),
   type: GuestKind.optional(),
@@ -33,9 +39,9 @@ export const PreOutageBackup = z.object({
   /** Why the backup could not be protected, and whether its storage would delete it after the next backup. */
   refused: z.string().optional(),
   pruned: z.boolean().optional(),
-  /** Since when the service has answered again; absent: it does not. */
+  /** Since when the service has responded again; absent: it does not. */
   mendedAt: z.number().optional(),
-  /** Nobody needs the backup any more, so the next run lifts its protection. */
+  /** The backup is no longer needed, so the next run removes its protection. */
   released: z.literal(true).optional(),
 });
 export type PreOutageBackup = z.infer<typeof PreOutageBackup>;
@@ -44,37 +50,40 @@ export const GuestState = z.object({
   /** Consecutive unhealthy (healthy) runs, each at least half an interval apart. */
   failures: z.number().int().min(0),
   successes: z.number().int().min(0),
-  /** When a count last moved; null: never. */
+  /** When a count last changed; null: never. */
   countedAt: z.number().nullable(),
   /** Absent: not known. */
   streak: Streak.optional(),
   /** Absent: no start has been seen to take time. */
   starts: StartHistory.optional(),
-  /** Since when the service has been out, including runs that could not say why; null: it answers, or is meant to be down. */
+  /** When the outage began, including inconclusive runs; null: the service responds, or is meant to be down. */
   firstFailureAt: z.number().nullable(),
   lastHealthyAt: z.number().nullable(),
   /** The outages of the last hour, however short (decide/health/outages.ts); absent: none. */
   outages: z.array(Outage).optional(),
   verdict: Verdict.nullable(),
-  /** Who stopped the container, until a start has been seen. This is kept after its node has died. Null: nobody. */
+  /** Who stopped the guest; null: nobody. Kept until a start is seen, even after its node has failed. */
   stoppedByHand: z.string().nullable().default(null),
   /** The copy that was stopped (`home/101@0`); null: the current one, in a state of an earlier version. */
   stoppedCopy: z.string().nullable().default(null),
-  /** Since when the container has been stopped by hand, and when people were last told. */
+  /** Since when the guest has been stopped manually, and when that was last reported. */
   stoppedSince: z.number().nullable().default(null),
   stoppedToldAt: z.number().nullable().default(null),
-  /** The container has reached the failure threshold, and not yet the recovery threshold. */
+  /** The guest has reached the failure threshold, and not yet the recovery threshold. */
   down: z.boolean(),
-  /** Since when the container has been failing, as long as it is down. */
+  /** Since when the guest has been failing, as long as it is down. */
   downSince: z.number().nullable().default(null),
-  /** When the container was last restarted in place during the present trouble. */
+  /** When the guest was last restarted in place during the current outage. */
   restartedAt: z.number().nullable(),
-  /** How many restarts in a row, up to that one, were called off before Proxmox accepted a start; absent: none. */
+  /** How many consecutive restarts, up to that one, were cancelled before Proxmox accepted a start; absent: none. */
   calledOff: z.number().int().optional(),
   lastFailoverAt: z.number().nullable(),
-  /** When automatic failovers of the last 24 hours began to move the container; `ack` empties the list. */
+  /** When the guest's automatic failovers of the last 24 hours started; `ack` empties the list. */
   autoFailovers: z.array(z.number()).default([]),
-  /** Why ProxWarden leaves the container alone until `ack`. `whileAlive`: only until its node dies, or its service is well again. */
+  /**
+   * The error state: why ProxWarden takes no action on the guest until `ack`. `whileAlive`: only until its node fails,
+   * or its service recovers.
+   */
   error: z
     .object({
       at: z.number(),
@@ -83,49 +92,49 @@ export const GuestState = z.object({
       whileAlive: z.literal(true).optional(),
     })
     .nullable(),
-  /** How many failovers in a row failed and were undone, and when the last one ended; null: none. */
+  /** How many consecutive failovers failed and were rolled back, and when the last one ended; null: none. */
   undone: z.object({ times: z.number().int(), at: z.number() }).nullable().default(null),
   current: Copy.nullable(),
   /** Read it with `missedBy()`, which also works after an earlier version has dropped it. */
   missedBy: MissedBy.optional(),
   /** While the current copy's config is lost: the file in which it was saved. */
   savedConfig: z.string().optional(),
-  /** Copies that operations gave up and could not delete. Read both fields with `attemptsOf`. */
+  /** Copies that operations abandoned and could not delete. Read both fields with `attemptsOf`. */
   attempt: AbandonedCopy.nullable().default(null),
   earlierAttempts: z.array(AbandonedCopy).optional(),
-  /** Whether backup and replication jobs cover the current copy, when this was last checked; a problem, and how to solve it. */
+  /** The last check of whether backup and replication jobs cover the current copy. `problem` includes the fix. */
   coverage: z
     .object({ vmid: z.number().int(), at: z.number(), problem: z.string().nullable() })
     .nullable()
     .default(null),
-  /** By `cluster/node/vmid` of a copy: when its node last said onboot=0. Copies with onboot=1 are missing. */
+  /** By `cluster/node/vmid` of a copy: when its node last reported onboot=0. Copies with onboot=1 are absent. */
   onbootOff: z.record(z.string(), z.number()).default({}),
   /** By `cluster/node/vmid`: older copies that need not be read in every run. */
   resting: z.record(z.string(), CachedCopy).default({}),
   /** The same for the current copy, by the same key; an original is never read in a run that finds it healthy. */
   running: z.record(z.string(), CachedCopy).default({}),
-  /** When the container's older copies were last checked for removal (`cleanup`). */
+  /** When the guest's older copies were last checked for removal (`cleanup`). */
   clearedAt: z.number().nullable().default(null),
-  /** When people were last told of copies that only a person may delete. */
+  /** When copies that only an operator may delete were last reported. */
   keptToldAt: z.number().nullable().default(null),
   /** Backups from before an outage, oldest first; absent: none. */
   kept: z.array(PreOutageBackup).optional(),
-  /** The container had onboot=1 before a failover, and has not been seen with it since. */
+  /** The guest had onboot=1 before a failover, and has not been seen with it since. */
   onbootOwed: z.boolean().default(false),
   /** The onboot before `autostart: proxwarden` turned it off, until it is on again. `unknown`: it was never seen on. */
   onbootBefore: z.enum(['on', 'unknown']).optional(),
-  /** Facts about the current incarnation, read from its config while its node answered. */
+  /** Facts about the current copy, read from its config while its node was online. */
   identity: z
     .object({
       cluster: z.string(),
       vmid: z.number().int(),
       macs: z.array(z.string()),
       ips: z.array(z.string()),
-      /** The addresses that its checks ask, for a virtual machine whose config names none. */
+      /** The addresses that its checks contact, for a VM whose config names none. */
       asked: z.array(z.string()).optional(),
       onboot: z.boolean(),
       memMax: z.number().nullable(),
-      /** Bytes that the container used, as the cluster's list said at the same time; null or undefined: not known. */
+      /** Bytes that the guest used, from the cluster's resource list at the same time; null or undefined: not known. */
       memUsed: z.number().nullish(),
       /** Bytes in use on a container's root disk at the last poll that found it running; absent: not known. */
       diskUsed: z.number().optional(),
@@ -135,28 +144,30 @@ export const GuestState = z.object({
 });
 export type GuestState = z.infer<typeof GuestState>;
 
-/** The last `stopall` of a node: somebody has shut it down or rebooted it, or has stopped its containers in bulk. */
+/** The last `stopall` of a node: it was shut down or rebooted, or its guests were stopped in bulk. */
 export const NodeStop = z.object({
   /** By the node's own clock. */
   startedAt: z.number(),
   endedAt: z.number().nullable(),
-  /** When this runner first saw the task. */
+  /** When this ProxWarden host first saw the task. */
   seenAt: z.number(),
-  /** When the node was first seen gone after the task, and when it was first seen back. */
+  /** When the node was first seen offline after the task, and when it was first seen online again. */
   downAt: z.number().nullable(),
   backAt: z.number().nullable(),
 });
 export type NodeStop = z.infer<typeof NodeStop>;
 
-/** The longest reason that a person may give, in characters. */
+/** The longest reason that an operator may give, in characters. */
 const REASON_MAX = 300;
-/** Text that can't look like a line of ours, whatever it contained when it was written. */
+/** Text that is sanitized on reading, so that it can't imitate a line of ProxWarden's output. */
 export const Reason = z.string().overwrite((text) => plainText(text, REASON_MAX));
 
-/** A person's order to do nothing. It holds as long as it is in the state; decide/suspensions.ts says when it is removed. */
+/**
+ * A pause or a maintenance. It applies as long as it is in the state; decide/suspensions.ts defines when it is removed.
+ */
 export const Suspension = z.object({
   since: z.number(),
-  /** null: until a person ends it. */
+  /** Null: until an operator ends it. */
   until: z.number().nullable(),
   by: z.string(),
   reason: Reason,
@@ -166,16 +177,16 @@ export type Suspension = z.infer<typeof Suspension>;
 export const State = z.object({
   version: z.literal(1),
   lastRunAt: z.number().nullable(),
-  /** When the latest runs were, oldest first. They show the real pace. */
+  /** The times of the latest runs, oldest first. They show the actual interval. */
   recentRuns: z.array(z.number()).default([]),
-  /** How often the services are asked between the runs, ms; absent: not at all. */
+  /** The interval of polls between runs, ms; absent: there are none. */
   everyMs: z.number().optional(),
   /** By host: when check-and-failover last ran there, within the last week. */
   runners: z.record(z.string(), z.number()).default({}),
-  /** Since when the whole view has been inconclusive, and whether people have been told. */
+  /** Since when the whole view has been inconclusive, and whether that has been reported. */
   inconclusive: z.object({ since: z.number(), told: z.boolean() }).nullable(),
   containers: z.record(z.string(), GuestState),
-  /** A cluster as it was last seen. Once it is silent, nothing else is known about it. */
+  /** Each cluster as it was last seen. This is all that is known once it stops responding. */
   clusters: z
     .record(
       z.string(),
@@ -186,43 +197,49 @@ export const State = z.object({
           z.object({
             name: z.string(),
             ip: z.string().nullable(),
-            /** The endpoint at which the node last answered, if that names neither the node nor its address in the cluster. */
+            /** The endpoint at which the node last responded, if that is neither its name nor its cluster address. */
             endpoint: z.string().optional(),
           }),
         ),
         /**
-         * By node that was online when the cluster last had quorum: when that node was started (epoch ms, its own clock). `at`:
-         * the time of that quorum, or when the last node has been seen since. Only where votes may be lowered.
+         * `booted`: the boot time (epoch ms, its own clock) of each node that was online when the cluster last had
+         * quorum. `at`: the time of that quorum, or when the surviving node was last seen since. Only where votes may
+         * be lowered.
          */
         quorum: z.object({ at: z.number(), booted: z.record(z.string(), z.number()) }).optional(),
         /** For two nodes of which one had quorum alone: the record that the other one has been off since then. */
         otherOff: OffSince.optional(),
         /** Whether a QDevice votes; absent: not known. Kept only while a node is offline. */
         hasQdevice: z.boolean().optional(),
-        /** For a stand-alone node: since when every run has found it silent, and when the last one did. */
+        /** For a stand-alone node: the first and the last of the consecutive runs in which it did not respond. */
         silent: z.object({ since: z.number(), at: z.number() }).optional(),
       }),
     )
     .default({}),
-  /** By `cluster/node`: a person's word that the node is off. */
+  /** By `cluster/node`: an operator's confirmation that the node is off. */
   fenceConfirmed: z.record(z.string(), z.object({ at: z.number(), by: z.string() })),
   /** By `cluster/node`: when a node was last seen online. */
   lastSeenOnline: z.record(z.string(), z.number()),
-  /** By `cluster/node`: the replicas of the node's guests, and when it was last asked for them. */
+  /** By `cluster/node`: the replicas of the node's guests, and when they were last read. */
   replicas: z.record(z.string(), z.object({ readAt: z.number(), found: z.array(Replica) })).optional(),
-  /** By canary: when its UPS last said that it is on battery. */
+  /** By canary: when its UPS last reported that it is on battery. */
   batteries: z.record(z.string(), z.number()).optional(),
-  /** By cluster whose canaries are all on the internet: whether the cluster proves that the local network works (act/run/network-position.ts). */
+  /**
+   * By cluster whose canaries are all on the internet: whether the cluster proves that the local network works
+   * (act/run/network-position.ts).
+   */
   outside: z.record(z.string(), NetworkPosition).optional(),
-  /** Canaries whose names led to the internet when a name server last answered. */
+  /** Canaries whose names resolved to an internet address at the last successful lookup. */
   namesOutside: z.array(z.string()).optional(),
-  /** By `cluster/node`: the node's Proxmox VE version, its time zone, and when it said so. A dead node can't be asked any more. */
+  /**
+   * By `cluster/node`: its Proxmox VE version, its time zone, and when they were read. A failed node can't be queried.
+   */
   nodeVersions: z.record(z.string(), NodeVersion).default({}),
-  /** By `cluster/node`: since when every run has found the node silent, and when the last one did. */
+  /** By `cluster/node`: the first and the last of the consecutive runs in which the node did not respond. */
   silent: z.record(z.string(), z.object({ since: z.number(), at: z.number() })).default({}),
   /**
-   * By `cluster/node`: when the node was last seen to be back after a silence, and after one that no person had caused by a
-   * shutdown. Absent: it has not been silent since this is noted.
+   * By `cluster/node`: when the node last recovered after not responding (`at`), and after an outage that was not a
+   * deliberate shutdown (`outageAt`). Absent: it has always responded since this has been recorded.
    */
   returned: z.record(z.string(), z.object({ at: z.number(), outageAt: z.number().optional() })).optional(),
   /** By `cluster/node`. */
@@ -233,17 +250,17 @@ export const State = z.object({
     z.object({
       at: z.number(),
       othersOnline: z.array(z.string()),
-      /** How many runs in a row, in one outage, could not get the node off. */
+      /** How many consecutive runs, in one outage, failed to power the node off. */
       failed: z.number().int().optional(),
-      /** When the node was read back as off after that; absent: it wasn't, or it has been given power since. */
+      /** When the node was read back as off after that; absent: it wasn't, or it has been powered on since. */
       offAt: z.number().optional(),
-      /** The container whose failover is trying now, and until when the others wait for it. */
+      /** The guest whose failover is fencing the node now, and until when the others wait for it. */
       trying: z.object({ container: z.string(), until: z.number() }).optional(),
     }),
   ),
   /**
-   * By `cluster/node`, and by the fingerprint of a fence: when that fence was last seen to take the node down. Beside them are
-   * other nodes that went down with a fence, and when that fence was ordered (decide/nodes/wrong-plug.ts).
+   * By `cluster/node`, then by a fence's fingerprint: when that fence was last seen to take the node down. Also records
+   * other nodes that went down with a fence, and when that fence was triggered (decide/nodes/wrong-plug.ts).
    */
   takesDown: z.record(z.string(), z.record(z.string(), z.number())).default({}),
   /** By `cluster/node`: the last daily check of a pair's node. Without one, the node is not fenced. */
@@ -256,8 +273,8 @@ export const State = z.object({
         /** When the node's LRM was last seen active, with a resource, while the node was online. */
         armedAt: z.number(),
         /**
-         * Since when the node has been seen offline, the HA manager's own time then, and the time that the LRM last wrote;
-         * null: online.
+         * Since when the node has been seen offline, the HA manager's own time then, and the time that the LRM last
+         * wrote; null: online.
          */
         offline: z.object({ since: z.number(), masterAt: z.number(), word: z.number() }).nullable(),
       }),
@@ -265,33 +282,37 @@ export const State = z.object({
     .default({}),
   /** Starts of automatic failovers within the last hour. */
   failovers: z.array(z.number()),
-  /** Those of them from a node (`cluster/node`) that had been proven off. All failovers from one node count as one for the limits. */
+  /**
+   * Those of them from a node (`cluster/node`) that had been proven off. All failovers from one node count as one for
+   * the limits.
+   */
   failoversOff: z.array(z.object({ at: z.number(), container: z.string(), node: z.string() })).optional(),
   /**
-   * By name: the resolved entries (as in a journal) of containers that have been failed over. They are kept when the inventory
-   * no longer names them: see decide/copies/removed-guests.ts.
+   * By name: the resolved entries (as in a journal) of guests that have been failed over. They are kept when the
+   * inventory no longer names them: see decide/copies/removed-guests.ts.
    */
   followed: z.record(z.string(), z.unknown()).default({}),
-  /** By name: containers for which a person has typed `forget`, with their highest epoch at that time. */
+  /** By name: guests for which an operator has run `forget`, with their highest epoch at that time. */
   forgotten: z.record(z.string(), z.object({ at: z.number(), epoch: z.number().int() })).default({}),
   /** While everything is paused, ProxWarden does nothing automatically. */
   paused: Suspension.nullable().default(null),
-  /** Maintenance, by a container's name or `cluster/node`. */
+  /** Maintenance, by guest name or `cluster/node`. */
   maintenance: z.record(z.string(), Suspension).default({}),
-  /** By archive (a volid without its storage): backups in which two restores have broken off, and why. */
+  /** By archive (a volid without its storage): backups of which two restores have aborted, and why. */
   damagedBackups: z.record(z.string(), z.object({ at: z.number(), why: z.string() })).default({}),
-  /** By archive: the nodes (`cluster/node`) that failed twice to read it while no other node or backup could be tried. */
+  /**
+   * By archive: the nodes (`cluster/node`) that failed twice to read it while no other node or backup could be tried.
+   */
   unreadableBackups: z
     .record(z.string(), z.object({ at: z.number(), nodes: z.array(z.string()) }))
     .optional(),
   /**
-   * The last message about each subject, so that people are only told of changes. `kept NAME` repeats the container's `kept`,
-   * since older versions that share the state drop that field, but leave this one alone.
+   * The last notification about each subject, so that only changes are reported. `kept NAME` duplicates the guest's
+   * `kept`, since older versions that share the state drop that field, but preserve this one.
    */
   told: z.record(z.string(), z.string()),
   /**
-   * The daily look ahead: when it was last due, and what would keep containers from being failed over if their node died. Null:
-   * no run yet.
+   * The daily readiness check: when it was last due, and what would block failovers if a node failed. Null: no run yet.
    */
   ahead: z
     .object({
@@ -299,12 +320,12 @@ export const State = z.object({
       found: z.array(
         z.object({ key: z.string(), title: z.string().default('ProxWarden needs you'), text: z.string() }),
       ),
-      /** The fate of each container if its node dies, as `doctor` says it; absent: nobody has looked yet. */
+      /** The outcome for each guest if its node fails, as `doctor` reports it; absent: not checked yet. */
       ifNodeDies: z.record(z.string(), z.enum(['automatic', 'by-hand', 'nothing', 'blocked'])).optional(),
     })
     .nullable()
     .default(null),
-  /** Troubles that need a person, by subject: since when, and when people were last told (null: not yet). */
+  /** Problems that require action, by subject: since when, and when they were last reported (null: not yet). */
   needs: z
     .record(
       z.string(),
@@ -314,7 +335,7 @@ export const State = z.object({
         container: z.string().nullable(),
         title: z.string().default('ProxWarden needs you'),
         text: z.string(),
-        /** The next step for a person. */
+        /** The next step for the operator. */
         next: z.string().optional(),
         /** For a broken inventory: identifies the error, whatever its wording. */
         fingerprint: z.string().optional(),

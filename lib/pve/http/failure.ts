@@ -83,8 +83,8 @@ export function isGroupsGone(error: unknown): boolean {
 }
 
 /**
- * Whether only administrators may set one of the tags, by the datacenter's options (`registered-tags`, `user-tag-access`);
- * nothing was done.
+ * Whether only administrators may set one of the tags, by the datacenter's options (`registered-tags`,
+ * `user-tag-access`); nothing was done.
  */
 export function isTagRefused(error: unknown): boolean {
   return error instanceof RequestError && error.status === 403 && /for modifying tag '/.test(error.raw);

@@ -17,7 +17,10 @@ export function isToken(text: string): boolean {
   return /^[^\s:/@!=]+@[A-Za-z][\w.-]*![A-Za-z][\w.-]*=[\x21-\x7e]+$/.test(text);
 }
 
-/** The name that Proxmox VE knows: `proxwarden@pve!cli` or `proxwarden@pve`. Throws InputError if a token has the wrong form. */
+/**
+ * The name that Proxmox VE knows: `proxwarden@pve!cli` or `proxwarden@pve`. Throws InputError if a token has the wrong
+ * form.
+ */
 export function identityOf(cluster: string, credentials: PveCredentials): string {
   if (credentials.kind === 'none') return '';
   if (credentials.kind === 'password') return credentials.user;

@@ -5,8 +5,8 @@ import type { Dispatcher } from 'undici';
 import { forwardingHandler } from '../../system/forward-handler.ts';
 
 /**
- * A dispatcher that calls `started` right before the request is written. If the library ever wants to write a request a second
- * time (it may for a pipelined connection that broke), one that isn't a GET is aborted instead.
+ * A dispatcher that calls `started` right before the request is written. If the library ever wants to write a request a
+ * second time (it may for a pipelined connection that broke), one that isn't a GET is aborted instead.
  */
 export function onRequestStartHook(dispatcher: Dispatcher, started: () => void): Dispatcher {
   return dispatcher.compose(

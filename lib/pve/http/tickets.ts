@@ -62,7 +62,10 @@ export function createTicketLogin(
     return age >= 0 && age < TICKET_LIFETIME_MS ? currentTicket : null;
   }
 
-  /** Begins a login, one per endpoint at a time. The password is only sent after the endpoint's certificate has been accepted. */
+  /**
+   * Begins a login, one per endpoint at a time. The password is only sent after the endpoint's certificate has been
+   * accepted.
+   */
   function startLogin(endpoint: string): Promise<Ticket> {
     const known = attempts.get(endpoint);
     if (known !== undefined) return known;

@@ -31,8 +31,8 @@ export interface Call {
   /** Below `/api2/json`, its segments encoded. */
   readonly path: string;
   /**
-   * Sent in the query (GET, DELETE) or as a form. undefined ones are left out, booleans become 1 and 0, and a list repeats its
-   * name for each value.
+   * Sent in the query (GET, DELETE) or as a form. undefined ones are left out, booleans become 1 and 0, and a list
+   * repeats its name for each value.
    */
   readonly params?: Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
   /** The call's name in messages: `start of CT 101 on pve1`. */

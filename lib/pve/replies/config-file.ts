@@ -1,7 +1,10 @@
 /** Writes a config from the API in the format of /etc/pve. replies/parse.ts reads that format. */
 import { ENVIRONMENT, type GuestConfig } from './parse.ts';
 
-/** Keys that must not return with a config: the API masks the password, and does not list the snapshots that `parent` names. */
+/**
+ * Keys that must not return with a config: the API masks the password, and does not list the snapshots that `parent`
+ * names.
+ */
 const OMITTED_KEYS: ReadonlySet<string> = new Set(['digest', 'lock', 'parent', 'cipassword']);
 
 /** The text of a config file. It has `onboot: 0`, so the guest stays stopped when the file is put back. */
@@ -19,7 +22,9 @@ export function configFileText({ values, raw }: GuestConfig): string {
   ].join('\n');
 }
 
-/** Percent-encodes colons, percent signs and everything that is not printable ASCII, as Proxmox does in comment lines. */
+/**
+ * Percent-encodes colons, percent signs and everything that is not printable ASCII, as Proxmox does in comment lines.
+ */
 function encodeText(text: string): string {
   return text.replaceAll(/[^ -$&-9;-~]+/g, (part) =>
     [...Buffer.from(part)].map((byte) => `%${byte.toString(16).toUpperCase().padStart(2, '0')}`).join(''),

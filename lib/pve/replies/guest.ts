@@ -137,8 +137,8 @@ export function runningStartTask(tasks: readonly TaskListEntry[]): string | unde
 }
 
 /**
- * The tasks in the node's list since the guest's last restore. `tested`: the start (a UPID) of its last test as a standby. That
- * start doesn't count, nor do earlier tasks, since only an unused standby is tested.
+ * The tasks in the node's list since the guest's last restore. `tested`: the start (a UPID) of its last test as a
+ * standby. That start doesn't count, nor do earlier tasks, since only an unused standby is tested.
  */
 export function tasksSinceRestore(tasks: readonly TaskListEntry[], tested?: string): TaskListEntry[] {
   const known = tasks.filter(({ type, upid }) => isTask({ type }, 'restore') || upid === tested);

@@ -22,7 +22,9 @@ export interface ConfigFacts {
   readonly lock: string | null;
   readonly protection: boolean;
   readonly template: boolean;
-  /** What identifies the guest, in upper case: its MAC addresses or, for a VM without a virtual NIC, its SMBIOS UUID. */
+  /**
+   * What identifies the guest, in upper case: its MAC addresses or, for a VM without a virtual NIC, its SMBIOS UUID.
+   */
   readonly macs: readonly string[];
   /** Static addresses, without prefix length. */
   readonly ips: readonly string[];
@@ -65,8 +67,8 @@ export function configFromReply(reply: z.infer<typeof ConfigReply>): GuestConfig
 export const ENVIRONMENT = 'lxc.environment.runtime';
 
 /**
- * Reads a config file as it is in /etc/pve and in archives: `key: value` lines, and the description as percent-encoded comment
- * lines. Snapshots and pending changes follow in `[sections]`, which are not the current config.
+ * Reads a config file as it is in /etc/pve and in archives: `key: value` lines, and the description as percent-encoded
+ * comment lines. Snapshots and pending changes follow in `[sections]`, which are not the current config.
  */
 export function configFromText(text: string): GuestConfig {
   const values: Record<string, string> = {};
@@ -141,7 +143,9 @@ function uncheckedKeys({ values, raw }: GuestConfig, type: GuestKind): Pick<Arch
   return keys.length === 0 ? {} : { unchecked: [...new Set(keys)].toSorted() };
 }
 
-/** Proxmox VE treats this UUID like a MAC address: a restore keeps it, and a clone or a `unique` restore gets a new one. */
+/**
+ * Proxmox VE treats this UUID like a MAC address: a restore keeps it, and a clone or a `unique` restore gets a new one.
+ */
 function smbiosUuid(values: GuestConfig['values']): string[] {
   const { uuid = '' } = parsePropertyString(values['smbios1'] ?? '');
   return isSmbiosUuid(uuid) ? [uuid] : [];
@@ -152,7 +156,10 @@ export function netLines({ values }: GuestConfig): Record<string, string> {
   return Object.fromEntries(numberedEntries(values, 'net'));
 }
 
-/** The guest's network interfaces, in order of their number; for a virtual machine, those that its cloud-init drive sets up. */
+/**
+ * The guest's network interfaces, in order of their number; for a virtual machine, those that its cloud-init drive sets
+ * up.
+ */
 export function networksOf({ values }: GuestConfig, type: GuestKind = 'lxc'): Network[] {
   return numberedEntries(values, type === 'lxc' ? 'net' : 'ipconfig')
     .map(([, value]) => parsePropertyString(value))

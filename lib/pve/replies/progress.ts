@@ -1,7 +1,7 @@
 /**
- * Reads a task's progress from its log. Containers' logs show no percentage: vzdump and vzrestore name phases, and tar gives a
- * total only at the end (recordings 04, 05, 14). Percentages come from VMs' logs and bytes from a Proxmox Backup Server's; both
- * are unmeasured.
+ * Reads a task's progress from its log. Containers' logs show no percentage: vzdump and vzrestore name phases, and tar
+ * gives a total only at the end (recordings 04, 05, 14). Percentages come from VMs' logs and bytes from a Proxmox
+ * Backup Server's; both are unmeasured.
  */
 
 export interface LogProgress {

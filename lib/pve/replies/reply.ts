@@ -10,7 +10,10 @@
  */
 import * as z from 'zod';
 
-/** A field whose absence has a known meaning (default: undefined). An unreadable value does not have that meaning, and fails. */
+/**
+ * A field whose absence has a known meaning (default: undefined). An unreadable value does not have that meaning, and
+ * fails.
+ */
 export function omitted<T>(schema: z.ZodType<T>): z.ZodOptional<z.ZodType<T | undefined>>;
 export function omitted<T>(schema: z.ZodType<T>, meaning: NoInfer<T>): z.ZodType<T>;
 export function omitted<T>(schema: z.ZodType<T>, meaning?: T): z.ZodType<T | undefined> {
@@ -29,8 +32,9 @@ export function listOf<T>(row: z.ZodType<T>): z.ZodType<T[]> {
 }
 
 /**
- * A reply that lists choices, so that a missing row permits nothing: `readReply` skips an unreadable row and reports it.
- * `isChoice`: the rows to which that applies. If no row is readable, it is another kind of list, and the reply is unusable.
+ * A reply that lists choices, so that a missing row permits nothing: `readReply` skips an unreadable row and reports
+ * it. `isChoice`: the rows to which that applies. If no row is readable, it is another kind of list, and the reply is
+ * unusable.
  */
 export function partialListOf<T>(
   row: z.ZodType<T>,

@@ -1,6 +1,6 @@
 /**
- * The replies that the client reads, by the rules of replies/reply.ts. The objects are loose: a newer Proxmox VE adds keys, which must
- * not break anything.
+ * The replies that the client reads, by the rules of replies/reply.ts. The objects are loose: a newer Proxmox VE adds
+ * keys, which must not break anything.
  */
 import * as z from 'zod';
 import { isVolid } from '../../model/cluster/volid.ts';
@@ -70,7 +70,10 @@ const ResourceStorage = z.looseObject({
   disk: lenient(number),
   plugintype: lenient(text),
 });
-/** An unreadable guest may be a copy of any other, so only a storage may be skipped. Other types are sdn zones, pools and more. */
+/**
+ * An unreadable guest may be a copy of any other, so only a storage may be skipped. Other types are sdn zones, pools
+ * and more.
+ */
 export const ResourcesReply = partialListOf(
   byType(z.discriminatedUnion('type', [ResourceNode, ResourceGuest, ResourceStorage, Other]), [
     'node',
@@ -174,9 +177,9 @@ export const HaStatusReply = listOf(
 );
 
 /**
- * `manager_status` is empty where HA has never run. `lrm_status` has an entry for each node that the manager knows; one without
- * a state could not be read. Its shape is recorded. From PVE's source (unmeasured): a request for maintenance is in
- * `node_request`, and the state of a node that follows it is `maintenance`.
+ * `manager_status` is empty where HA has never run. `lrm_status` has an entry for each node that the manager knows; one
+ * without a state could not be read. Its shape is recorded. From PVE's source (unmeasured): a request for maintenance
+ * is in `node_request`, and the state of a node that follows it is `maintenance`.
  */
 export const HaManagerReply = z.looseObject({
   manager_status: z.looseObject({

@@ -26,7 +26,10 @@ const UNINFORMATIVE =
 const ERROR_WORDS =
   /\b(?:error|cannot|can't|could not|unable|denied|fail(?:ed|ure)?|not allowed|refused|no such|invalid|timed out|timeout|exceeded|read-only|not found|does not exist)\b/i;
 
-/** Matches messages of tar and vzdump that follow the cause, and harmless ones: a `mode failure` only means another mode. */
+/**
+ * Matches messages of tar and vzdump that follow the cause, and harmless ones: a `mode failure` only means another
+ * mode.
+ */
 const SECONDARY_ERRORS =
   /exiting with failure status|not recoverable|child returned status|file changed as we read it|socket ignored|file removed before|finished with errors|^mode failure - |^Failed at /i;
 

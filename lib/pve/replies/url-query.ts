@@ -1,4 +1,7 @@
-/** Interprets the errors of `query-url-metadata`, which is how a node reports on a connection (PROXMOX.md, “Stand-alone nodes”). */
+/**
+ * Interprets the errors of `query-url-metadata`, which is how a node reports on a connection (PROXMOX.md, “Stand-alone
+ * nodes”).
+ */
 import type { WitnessReport } from '../../model/cluster/pair.ts';
 
 const NO_CONNECTION =

@@ -22,7 +22,10 @@ export interface AgentExecResult {
 export interface GuestAgent {
   /** Resolves when the agent responds. Needs VM.GuestAgent.Audit. */
   ping(node: string, vmid: number, options?: CallOptions): Promise<void>;
-  /** Starts a program with its arguments, and returns its pid; null: it does not exist. Needs VM.GuestAgent.Unrestricted. */
+  /**
+   * Starts a program with its arguments, and returns its pid; null: it does not exist. Needs
+   * VM.GuestAgent.Unrestricted.
+   */
   run(node: string, vmid: number, command: readonly string[], options?: CallOptions): Promise<number | null>;
   /** Null: the program is still running. Its result can be read only once. */
   execStatus(node: string, vmid: number, pid: number, options?: CallOptions): Promise<AgentExecResult | null>;

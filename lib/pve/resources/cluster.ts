@@ -125,8 +125,8 @@ function sizeOf(bytes: number | undefined): number | null {
 }
 
 /**
- * Reads the bridges. Open vSwitch accepts any VLAN, and a vnet's VLANs are up to the SDN (unmeasured), so no VLAN is refused
- * for them.
+ * Reads the bridges. Open vSwitch accepts any VLAN, and a vnet's VLANs are up to the SDN (unmeasured), so no VLAN is
+ * refused for them.
  */
 export function bridgesFrom(reply: z.infer<typeof NetworkReply>): Bridge[] {
   return reply.map((entry) => ({

@@ -37,7 +37,10 @@ interface SurveyedConfig {
 /** All methods throw PveError. */
 export interface Survey {
   names(options?: CallOptions): Promise<ClusterNames>;
-  /** SHA-256 of each node's certificate, upper case with colons, by node. Those that the cluster doesn't know are missing. */
+  /**
+   * SHA-256 of each node's certificate, upper case with colons, by node. Those that the cluster doesn't know are
+   * missing.
+   */
   certificates(options?: CallOptions): Promise<Map<string, string>>;
   config(node: string, guest: GuestRef, options?: CallOptions): Promise<SurveyedConfig>;
   /**
@@ -59,8 +62,8 @@ export interface Survey {
 export const NodesReply = partialListOf(z.looseObject({ node: text, ssl_fingerprint: lenient(text) }));
 
 /**
- * null for a container that is not running (unmeasured: from PVE's source). Older 8.x versions only have `inet` and `inet6`,
- * one of each (unmeasured).
+ * null for a container that is not running (unmeasured: from PVE's source). Older 8.x versions only have `inet` and
+ * `inet6`, one of each (unmeasured).
  */
 const Interfaces = listOf(
   z.looseObject({
