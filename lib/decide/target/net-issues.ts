@@ -50,8 +50,8 @@ function allowsVlan(vids: string, tag: number): boolean {
 }
 
 /**
- * A bridge without a port leads nowhere, unless it is an internal one on the source, too. A dead source counts with its
- * remembered ports. If those are unknown, nodes on which the bridge has a port are only preferred.
+ * A bridge without a port has no uplink, which is a problem unless it is also internal on the source. For a failed
+ * source, its last known ports are used. If those are unknown, nodes on which the bridge has a port are only preferred.
  */
 export function uplinkIssues(
   { key, bridge }: Net,
