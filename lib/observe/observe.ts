@@ -11,7 +11,7 @@ import { unreachableForMs } from '../decide/nodes/unreachable-since.ts';
 import { pingNode } from './node-ping.ts';
 import { probeAll } from './probe-pool.ts';
 import { addFences, watchdogReads } from './fences.ts';
-import { addDetails } from './view-details.ts';
+import { addDetails, withLastingFacts } from './view-details.ts';
 import { addOtherNode } from './booted-alone.ts';
 import { probeUnlessNodeFailed, failedNodeOf, probeWithTimeoutCache } from './check-timeouts.ts';
 import { markHostOnClusterNode, viewOfSurvivor } from './two-node-survivor.ts';
@@ -252,6 +252,7 @@ async function refreshStaleViews(
         offByShell,
         maySysModify,
         mayNameDisks,
+        mappingGrants,
         lacksNetworkPrivilege,
         powerTasks,
         backupLocks,
@@ -263,26 +264,12 @@ async function refreshStaleViews(
         ...watchdogReads(view, unresponsiveNodesOf(before, troubled), input.state, d),
       ];
       const problems = [...new Set([...view.problems, ...before.problems])];
-      // Bridges, processor and version don't change in that time.
-      const nodes = view.nodes.map((node) => {
-        const {
-          bridges = null,
-          machine = null,
-          version,
-          machines,
-          flags,
-          leftOut,
-        } = before.nodes.find((n) => n.name === node.name) ?? {};
-        return {
-          ...node,
-          bridges,
-          machine,
-          machines,
-          flags,
-          version,
-          ...(leftOut === undefined ? {} : { leftOut }),
-        };
-      });
+      const nodes = view.nodes.map((node) =>
+        withLastingFacts(
+          node,
+          before.nodes.find(({ name }) => name === node.name),
+        ),
+      );
       for (const storage of view.storages)
         if (
           before.storages.some(
@@ -298,6 +285,7 @@ async function refreshStaleViews(
         ...(offByShell === undefined ? {} : { offByShell }),
         maySysModify,
         mayNameDisks,
+        ...(mappingGrants === undefined ? {} : { mappingGrants }),
         ...(lacksNetworkPrivilege === undefined ? {} : { lacksNetworkPrivilege }),
         ...(powerTasks === undefined ? {} : { powerTasks }),
         ...(backupLocks === undefined ? {} : { backupLocks }),

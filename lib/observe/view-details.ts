@@ -214,3 +214,19 @@ async function addSizes(
   for (const storage of local.filter(({ total, used }) => total === null || used === null))
     Object.assign(storage, await api.storageStatus(node.name, storage.storage, options));
 }
+
+/**
+ * Completes a node that was read again with the facts that only the earlier, fuller read has. Everything is kept, so that a
+ * new fact can't be forgotten, except the signs of life: those must be fresh.
+ */
+export function withLastingFacts(fresh: NodeView, earlier: NodeView | undefined): NodeView {
+  if (earlier === undefined) return fresh;
+  const { pingAnswers: _ping, bootedAt: _boot, maintenance: _maintenance, ...lasting } = earlier;
+  return {
+    ...lasting,
+    ...fresh,
+    bridges: earlier.bridges,
+    machine: earlier.machine,
+    version: earlier.version,
+  };
+}
