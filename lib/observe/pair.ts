@@ -79,9 +79,10 @@ export async function checkPairMember(
     ]);
     // Checked afterwards, so that a node that has just failed is not mistaken for one that the witness can never reach.
     if (!(await api.nodeAnswers(node.name, { signal }))) return null;
-    const details = await Promise.all(
-      view.guests.map(({ vmid }) => limit(() => api.guestDetail(node.name, vmid, { signal }))),
-    );
+    const [onbootDelay, ...details] = await Promise.all([
+      api.inspect.onbootDelay(node.name, { signal }),
+      ...view.guests.map(({ vmid }) => limit(() => api.guestDetail(node.name, vmid, { signal }))),
+    ]);
     const checked = Object.values(state.containers).flatMap(({ identity }) =>
       identity?.cluster === cluster.name ? (identity.asked ?? []) : [],
     );
@@ -94,6 +95,7 @@ export async function checkPairMember(
       ...plugs,
       addresses: [...new Set(addresses)].filter((address) => !isLoopback(address)),
       macs: details.flatMap(({ macs }) => macs),
+      onbootDelay,
     };
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);

@@ -22,6 +22,7 @@ export function passedCheck(cluster: PairedCluster, at: number, ip = '10.0.0.11'
     witness: { result: 'online', detail: 'it responds' },
     plugs: plugFingerprints(cluster),
     powerOnSettings: [],
+    onbootDelay: 120,
     staysOff: false,
     addresses: [ip],
     macs: [],

@@ -249,6 +249,7 @@ export const WORLDS: readonly Fault[] = [
         'pair: { nodes: [pve1, pve2], acceptRisk: unseen-power-on, plugsRestoreLastState: true }\n';
     },
     'pair-risk',
+    'pair-no-delay',
   ],
   ['unread', (p) => trap(p, /GET .cluster.backup /, () => reply(null, 500, 'no such thing'))],
   [

@@ -10,6 +10,7 @@ import {
 } from '../../decide/nodes/pair.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import { ONBOOT_DELAY_SECONDS } from '../../model/cluster/onboot-delay.ts';
 import type { PairCheck } from '../../model/cluster/pair.ts';
 import { checkPairMember } from '../../observe/pair.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -38,6 +39,9 @@ function isDue(cluster: PairedCluster, view: ClusterView, last: PairCheck | unde
   if (last?.plugs.join() !== plugFingerprints(cluster).join()) return true;
   // An old address would always give "no route".
   if (last.url !== witnessUrl(cluster, view.nodes[0]?.ip)) return true;
-  const hasPassed = last.witness.result === 'online' && plugProblem(cluster, last) === null;
+  const hasPassed =
+    last.witness.result === 'online' &&
+    plugProblem(cluster, last) === null &&
+    (last.onbootDelay ?? 0) >= ONBOOT_DELAY_SECONDS;
   return Math.abs(now - last.at) >= (hasPassed ? CHECK_INTERVAL_MS : RETRY_MS);
 }

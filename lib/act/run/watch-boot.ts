@@ -41,6 +41,8 @@ export interface BootWatch {
   /** The guests that may have an older copy on the node. */
   readonly guests: readonly ProtectedGuest[];
   readonly mayCut: boolean;
+  /** The last daily check saw the node's start delay. Otherwise a silent node may have started its guests. */
+  readonly hasDelay: boolean;
 }
 
 /** An older copy that runs, may start, or could not be read. */
@@ -51,7 +53,10 @@ interface ExposedCopy {
   readonly finding: ReconcileFinding | null;
 }
 
-/** Call it before the node gets power. Null: the node is in no pair, or no guest has left it. */
+/**
+ * Call it before the node gets power. Null: the node is in no pair, or no guest has left it.
+ * Throws BlockedError if the node would start its guests too soon.
+ */
 export async function planBootWatch(
   context: ActContext,
   place: Target,
@@ -71,7 +76,14 @@ export async function planBootWatch(
   // A node that already has power may have been running its guests for days.
   const readings = (await fenceRows(context, [place])).flatMap((row) => (row.switches ? [row.power] : []));
   const wasOff = readings.includes('off') && !readings.includes('on');
-  return { place, api, guests, mayCut: wasOff && !keepPower };
+  const mayCut = wasOff && !keepPower;
+  const delay = state.read().pairChecks?.[`${cluster}/${place.node}`]?.onbootDelay;
+  if (mayCut && delay !== undefined && delay < ONBOOT_DELAY_SECONDS)
+    throw new BlockedError(
+      `${place.node} stays off: its start delay is ${delay} s, so it would start the old copies of ${listed(guests.map(({ name }) => name))}`,
+      { hint: offlineRepairHint(place, null) },
+    );
+  return { place, api, guests, mayCut, hasDelay: delay !== undefined };
 }
 
 /**
@@ -81,7 +93,7 @@ export async function planBootWatch(
 export async function watchBoot(context: ActContext, watch: BootWatch): Promise<string> {
   const { runtime, signal } = context;
   const { clock } = runtime;
-  const { place, api, mayCut } = watch;
+  const { place, api, mayCut, hasDelay } = watch;
   const names = listed(watch.guests.map(({ name }) => name));
   const cutText = `; if that fails before ${place.node} starts its guests, its power is cut again (--keep-power prevents that)`;
   note(
@@ -114,7 +126,8 @@ export async function watchBoot(context: ActContext, watch: BootWatch): Promise<
     } else if ((await pingNode(runtime, hostIn(endpoint), signal)) !== true) offNetworkAt = polledAt;
     const sinceOnNetwork = clock.now() - offNetworkAt;
     const isDelayEnding =
-      sinceOnNetwork >= CUT_AFTER_MS && (isPending || sinceOnNetwork < ONBOOT_DELAY_SECONDS * 1000);
+      sinceOnNetwork >= CUT_AFTER_MS &&
+      (isPending || (hasDelay && sinceOnNetwork < ONBOOT_DELAY_SECONDS * 1000));
     if (mayCut && !hasStartedGuests && isDelayEnding && exposed?.length !== 0)
       throw await cutPower(context, watch, exposed);
     if (clock.now() - begun >= WATCH_MS)
@@ -190,8 +203,13 @@ async function cutPower(
   note(context, `cutting the power of ${node} before it starts its guests: ${problem}`);
   await powerOffManually(context, { place, yes: node, driver: undefined, dryRun: false });
   return new BlockedError(`${node} is off again, since it would have started old copies: ${problem}`, {
-    hint: `unplug its network cable and run \`proxwarden fence on ${node} --yes ${node} --keep-power\`; ${consoleSteps(place, exposed)}; then reconnect the cable`,
+    hint: offlineRepairHint(place, exposed),
   });
+}
+
+function offlineRepairHint(place: Target, exposed: readonly ExposedCopy[] | null): string {
+  const { node } = place;
+  return `unplug its network cable and run \`proxwarden fence on ${node} --yes ${node} --keep-power\`; ${consoleSteps(place, exposed)}; then reconnect the cable`;
 }
 
 function problemText({ node }: Target, exposed: readonly ExposedCopy[] | null): string {

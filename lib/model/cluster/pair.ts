@@ -35,5 +35,7 @@ export const PairCheck = z.object({
   /** Of the node and its guests. */
   addresses: z.array(z.string()),
   macs: z.array(z.string()),
+  /** The node's `startall-onboot-delay`, in seconds. */
+  onbootDelay: z.number().optional(),
 });
 export type PairCheck = z.infer<typeof PairCheck>;

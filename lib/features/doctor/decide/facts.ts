@@ -226,6 +226,7 @@ export const FINDINGS = {
   'version-unmeasured': ['note', 'this Proxmox VE is newer than what has been measured'],
   'version-mixed': ['warn', 'the nodes run different major versions'],
   standalone: ['note', 'a stand-alone node'],
+  'pair-no-delay': ['warn', 'a node of a pair would start its old guests before they can be disabled'],
   'pair-unready': ['warn', 'a node of a pair would not be fenced automatically'],
   'pair-risk': ['note', 'a fenced node of a pair starts its old guests if it is powered on unseen'],
   unread: ['warn', 'something could not be read, so it was not checked'],

@@ -8,6 +8,7 @@ import {
 } from '../../../decide/nodes/pair.ts';
 import { apiResponds } from '../../../model/cluster/node-online.ts';
 import type { ClusterView } from '../../../model/cluster/observation.ts';
+import { ONBOOT_DELAY_SECONDS, onbootDelayCommand } from '../../../model/cluster/onboot-delay.ts';
 import { heldAt } from '../../../model/cluster/privileges.ts';
 import type { Cluster } from '../../../model/inventory/inventory.ts';
 import { finding, type ClusterContext, type DoctorContext } from './context.ts';
@@ -45,8 +46,22 @@ export function checkPairs({ clusters, facts }: DoctorContext): DoctorFinding[] 
       [`proxwarden fence on ${memberKey(config)} --yes ${node}`],
     );
     const witness = clusters.find(({ name }) => name === peer.cluster);
-    return [...obstacles(config, witness, facts, about), risk];
+    return [...obstacles(config, witness, facts, about), ...missingDelay(config, facts, about), risk];
   });
+}
+
+function missingDelay(cluster: PairedCluster, { state }: DoctorFacts, about: Subject): DoctorFinding[] {
+  const seconds = state.pairChecks?.[memberKey(cluster)]?.onbootDelay;
+  if (seconds === undefined || seconds >= ONBOOT_DELAY_SECONDS) return [];
+  return [
+    finding(
+      'pair-no-delay',
+      about,
+      `its start delay is ${seconds} s, so after a failover it may start its old guests at boot before ProxWarden can prevent that`,
+      `set the delay, on ${cluster.pair.node}:`,
+      [onbootDelayCommand(ONBOOT_DELAY_SECONDS)],
+    ),
+  ];
 }
 
 function obstacles(

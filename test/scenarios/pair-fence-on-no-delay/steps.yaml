@@ -1,0 +1,10 @@
+- cron
+- wait 20s
+- plug pve1 off
+- cron 4
+- expect running web on pve2
+- run fence on pve1 --yes pve1
+- expect exit 4
+- expect power pve1 off
+- wait 5m
+- expect running web on pve2
