@@ -1,4 +1,6 @@
-/** The facts about a node that rarely change. They are read hourly, and remembered for the time when the node is down. */
+/**
+ * The facts about a node that rarely change. They are read hourly, and remembered for the time when the node is down.
+ */
 import * as z from 'zod';
 
 export const NodeVersion = z.object({
