@@ -138,8 +138,8 @@ export function statusExitCode({
   stale,
 }: Status): ExitCode {
   if (problems.length > 0) return EXIT.failed;
-  const busyGuests = operations.flatMap(({ status, container }) => (status === 'running' ? [container] : []));
-  const hasErrorState = containers.some((r) => r.error !== null && !busyGuests.includes(r.container));
+  const busyNames = operations.flatMap(({ status, container }) => (status === 'running' ? [container] : []));
+  const hasErrorState = containers.some((r) => r.error !== null && !busyNames.includes(r.container));
   if (left.length > 0 || paused?.by === SYSTEM_AUTHOR || hasErrorState) return EXIT.blocked;
   if (containers.some((r) => r.verdict === 'unhealthy' && r.maintenance === null)) return EXIT.unhealthy;
   return stale ? EXIT.inconclusive : EXIT.ok;

@@ -6,18 +6,18 @@ export function getOwn<T>(table: Readonly<Record<string, T>>, name: string): T |
 }
 
 /** Appends an element to the key's list. */
-export function addTo<K, T>(lists: Map<K, T[]>, key: K, nullable: T): void {
+export function addTo<K, T>(lists: Map<K, T[]>, key: K, item: T): void {
   const list = lists.get(key);
-  if (list === undefined) lists.set(key, [nullable]);
-  else list.push(nullable);
+  if (list === undefined) lists.set(key, [item]);
+  else list.push(item);
 }
 
 /**
  * Groups elements by their key, in the order given; keys are in the order in which they first come. Like `Map.groupBy`,
  * which Node 20 lacks.
  */
-export function groupBy<K, T>(all: Iterable<T>, keyOf: (nullable: T) => K): Map<K, T[]> {
+export function groupBy<K, T>(all: Iterable<T>, keyOf: (item: T) => K): Map<K, T[]> {
   const groups = new Map<K, T[]>();
-  for (const nullable of all) addTo(groups, keyOf(nullable), nullable);
+  for (const item of all) addTo(groups, keyOf(item), item);
   return groups;
 }

@@ -71,8 +71,8 @@ export async function inTurn<T>(rounds: number, runs: readonly (() => Promise<T>
   const results = runs.map((): T[] => []);
   for (let round = -1; round < rounds; round += 1)
     for (const [n, run] of runs.entries()) {
-      const nullable = await run();
-      if (round >= 0) results[n]?.push(nullable);
+      const value = await run();
+      if (round >= 0) results[n]?.push(value);
     }
   return results;
 }

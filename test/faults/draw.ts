@@ -3,10 +3,10 @@ import type { Point } from './wire.ts';
 
 export function draw<T>(many: readonly T[], count: number, random: () => number): T[] {
   return many
-    .map((nullable) => ({ one: nullable, at: random() }))
+    .map((item) => ({ item, at: random() }))
     .toSorted((a, b) => a.at - b.at)
     .slice(0, count)
-    .map(({ one: nullable }) => nullable);
+    .map(({ item }) => item);
 }
 
 /** Whether something has just changed that later runs read. They read neither events nor the last observation. */

@@ -59,11 +59,11 @@ export function fuzz<T>(
     let [slowest, refused] = [0, 0];
     try {
       const result = await fc.check(
-        fc.asyncProperty(input, async (nullable) => {
+        fc.asyncProperty(input, async (value) => {
           watchdog?.beat();
           const cpu = process.cpuUsage();
           const before = clearErrors();
-          await use(nullable);
+          await use(value);
           if (clearErrors() > before) refused += 1;
           const { user, system } = process.cpuUsage(cpu);
           const ms = (user + system) / 1000;

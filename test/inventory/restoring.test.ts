@@ -111,6 +111,9 @@ test('the nearest layer that names a storage for a node decides where disks go t
   };
   assert.deepEqual(storagesOf(''), ['local-zfs', 'local-lvm']);
   assert.deepEqual(storagesOf('restoreStorage: fast'), ['fast', 'fast']);
-  assert.deepEqual(storagesOf('restoreStorageOn: { pve3: { rootfs: ssd, mp0: hdd } }'), ['local-zfs', 'ssd+hdd']);
+  assert.deepEqual(storagesOf('restoreStorageOn: { pve3: { rootfs: ssd, mp0: hdd } }'), [
+    'local-zfs',
+    'ssd+hdd',
+  ]);
   assert.deepEqual(storagesOf('restoreStorage: fast, restoreStorageOn: { home/pve2: ssd }'), ['ssd', 'fast']);
 });

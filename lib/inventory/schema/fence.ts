@@ -106,7 +106,7 @@ function singleDriver<T>(
   names: readonly string[],
   context: Parameters<typeof f.refuse>[0],
 ): T {
-  const [only, second] = Object.values(given).filter((nullable) => nullable !== undefined);
+  const [only, second] = Object.values(given).filter((value) => value !== undefined);
   if (only !== undefined && second === undefined) return only;
   return f.refuse(
     context,

@@ -5,7 +5,8 @@ nodes: { pve1: { fence: [manual], bridges: { lan: vmbr0 } } }
 defaults:
   nodes: [cellar/pve2, pve1]
   backup: { storage: nas }
-  failover: { auto: true, autostart: proxwarden, restoreStorage: local, restoreStorageOn: { cellar/pve2: tank } }
+  failover:
+    { auto: true, autostart: proxwarden, restoreStorage: local, restoreStorageOn: { cellar/pve2: tank } }
 guests:
   db: { vmid: 101, checks: [tcp: '10.0.0.102:5432'] }
   web: { vmid: 201, checks: [http: 'http://10.0.0.201/'] }

@@ -4,7 +4,14 @@ canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
 nodes: { pve1: { fence: [manual] } }
 defaults:
   backup: { storage: nas, storageIn: { cellar: nas-attic } }
-  failover: { auto: true, restart: 0, autostart: proxwarden, restoreStorage: local, restoreStorageIn: { cellar: tank } }
+  failover:
+    {
+      auto: true,
+      restart: 0,
+      autostart: proxwarden,
+      restoreStorage: local,
+      restoreStorageIn: { cellar: tank },
+    }
 guests:
   web:
     vmid: 201
@@ -17,7 +24,14 @@ canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
 nodes: { pve2: { fence: [manual] } }
 defaults:
   backup: { storage: nas, storageIn: { attic: nas-cellar } }
-  failover: { auto: true, restart: 0, autostart: proxwarden, restoreStorage: tank, restoreStorageIn: { attic: local } }
+  failover:
+    {
+      auto: true,
+      restart: 0,
+      autostart: proxwarden,
+      restoreStorage: tank,
+      restoreStorageIn: { attic: local },
+    }
 guests:
   db:
     vmid: 201

@@ -31,4 +31,10 @@ containers:
     nodes: [pve2]
     checks: [http: 'http://10.0.0.101/']
 notify:
-  to: [{ email: { server: 'smtp://203.0.113.25:25', plaintext: true, from: p@example.org, to: anna@example.org } }]
+  to:
+    [
+      {
+        email:
+          { server: 'smtp://203.0.113.25:25', plaintext: true, from: p@example.org, to: anna@example.org },
+      },
+    ]

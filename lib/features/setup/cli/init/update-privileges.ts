@@ -59,9 +59,7 @@ export async function missingPrivilegeCommands(context: InitContext): Promise<Pr
   };
 }
 
-async function currentToken(
-  context: InitContext,
-): Promise<{
+async function currentToken(context: InitContext): Promise<{
   readonly cluster: Cluster;
   readonly tokenId: string;
   readonly storages: readonly string[];
