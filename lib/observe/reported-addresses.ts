@@ -4,7 +4,10 @@ import { unreachedAddresses } from '../decide/health/futile-move.ts';
 import { detailOfCopy } from '../model/cluster/guest-lookup.ts';
 import type { Observation } from '../model/cluster/observation.ts';
 import { rethrowUnlessRequestFailed } from '../util/errors.ts';
-import { NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
+import type { ViewDeps } from './view.ts';
+
+/** The agent of a hung guest never responds, and its restart must not wait long for it. */
+const AGENT_TIMEOUT_MS = 2_000;
 
 export async function addReportedAddresses(
   observation: Observation,
@@ -16,11 +19,13 @@ export async function addReportedAddresses(
       const detail = current === null ? undefined : detailOfCopy(observation, current);
       const { api, signal } = deps.get(current?.cluster ?? '') ?? {};
       if (api === undefined || detail?.status !== 'running' || detail.standstill !== undefined) return;
+      // A backup freezes the guest's agent.
+      if (detail.lock !== null) return;
       const { node, vmid, type = 'lxc', macs, ips, config } = detail;
       const unreached = unreachedAddresses(guest, observation.probes[guest.name] ?? []);
       if (unreached.every(({ address }) => ips.includes(address)) || config.vm?.agent === false) return;
       try {
-        const options = { signal, timeoutMs: NODE_DEADLINE_MS };
+        const options = { signal, timeoutMs: AGENT_TIMEOUT_MS };
         detail.reportedIps = await api.survey.addresses(node, { vmid, type, macs }, options);
       } catch (error) {
         // Without a guest agent that responds, or the privilege to ask it, the addresses stay unknown.
