@@ -278,7 +278,9 @@ function nodesGate(input: GuestCase): Gate {
     ? fail(
         'nodes',
         `${down} of ${nodes.length} nodes are down: nothing is automatic`,
-        `run \`proxwarden failover ${guest.name}\``,
+        down === nodes.length
+          ? 'bring a node back online; `proxwarden fence status` shows which ones have power'
+          : `run \`proxwarden failover ${guest.name}\``,
       )
     : pass('nodes', `${nodes.length - down} of ${nodes.length} nodes are online`);
 }
