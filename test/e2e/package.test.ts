@@ -31,7 +31,7 @@ describe('the installed package', () => {
     await stage.run('report', '--format', 'html', '--out', page);
     const html = readFileSync(page, 'utf8');
     assert.match(html, /<title>[\w ]+ – ProxWarden<\/title>/);
-    assert.match(html, /days’\s+median/);
+    assert.match(html, /Problems come first[\s\S]*–/);
     assert.doesNotMatch(html, GARBLED);
     // `proxwarden` itself checks the printed text.
     assert.match((await stage.run('report')).stdout, /[–→’]/);
@@ -52,7 +52,7 @@ describe('the installed package', () => {
     await loaded;
     assert.match(String(await browser.evaluate('document.title')), /^nothing has looked yet – ProxWarden$/);
     const text = String(await browser.evaluate('document.body.textContent'));
-    assert.match(text, /days’\s+median/);
+    assert.match(text, /Problems come first[\s\S]*–/);
     assert.doesNotMatch(text, GARBLED);
   });
 

@@ -44,10 +44,13 @@ function kindOf(text: string): string {
     .replaceAll(/\d+/g, '0');
 }
 
-/** The commands to run, without those that have placeholders, or that the advice itself calls blocked. */
+/**
+ * The commands to run, without those that have placeholders, or that the advice itself calls blocked. `init` needs root's
+ * password and `notify test` a target that the reader adds first; test/cli/ and test/e2e/ run those.
+ */
 function commandsIn(text: string): string[] {
   return [...text.matchAll(/`(proxwarden [^`]+)`(?!, which is blocked)/g)].flatMap(([, command = '']) =>
-    /\b[A-Z]{2,}\b/.test(command) ? [] : [command],
+    /\b[A-Z]{2,}\b|^proxwarden (init|notify test)\b/.test(command) ? [] : [command],
   );
 }
 
@@ -124,7 +127,10 @@ async function typed({ scenario, text }: Advice): Promise<string> {
     if (real === undefined) return 'it was not said again';
     stage.program = here;
     if (real.includes('`- manual`')) takeWords(stage, real);
+    const isPrediction = /\$ +proxwarden audit/.test(stage.log.recent());
     for (const line of commandsIn(real)) {
+      // This advice is for a failure that has not happened, and a node that responds can't be confirmed off.
+      if (isPrediction && line.startsWith('proxwarden fence confirm ')) continue;
       // `failover` asks whether a node is powered off where that proof is missing.
       if (line.startsWith('proxwarden failover ')) stage.answers.push('yes', 'yes');
       await stage.command(line.split(' ').slice(1));
