@@ -127,7 +127,8 @@ async function typed({ scenario, text }: Advice): Promise<string> {
     if (real === undefined) return 'it was not said again';
     stage.program = here;
     if (real.includes('`- manual`')) takeWords(stage, real);
-    const isPrediction = /\$ +proxwarden audit/.test(stage.log.recent());
+    // The warnings of the daily check refer to doctor for details.
+    const isPrediction = commandsIn(real).includes('proxwarden doctor');
     for (const line of commandsIn(real)) {
       // This advice is for a failure that has not happened, and a node that responds can't be confirmed off.
       if (isPrediction && line.startsWith('proxwarden fence confirm ')) continue;
