@@ -45,6 +45,11 @@ describe('init against the lab', { skip: process.platform !== 'linux' && 'only L
       const nodes = shape.standalone ? ['pve1', 'pve2'] : ['pve1'];
       for (const node of nodes)
         await ok('init', '--endpoint', `https://127.0.0.1:${running.ports[node]}`, ...known);
+      if (shape.standalone) {
+        // init does not turn onboot off unasked, so failover is blocked until the owner chooses.
+        assert.match((await run('doctor')).stdout, /^FAIL +onboot-unguarded:/m);
+        await ok('init', '--pair', 'manual');
+      }
       const guests = 5;
       assert.match(await ok('validate'), new RegExp(`${guests} guests`));
       assert.equal((await ok('check')).match(/ healthy /g)?.length, guests);
