@@ -49,6 +49,9 @@ export type Verdict = z.infer<typeof Verdict> & {
 };
 
 export type ProofLevel = 0 | 1 | 2 | 3;
+
+/** How messages and the manual name the proof levels. */
+export const PROOF_NAMES = ['unknown', 'unreachable', 'stopped', 'fenced'] as const;
 export interface Proof {
   /** The row of the truth table (proof.ts) that decided. */
   readonly row: string;

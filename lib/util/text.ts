@@ -92,3 +92,10 @@ export function listed(words: readonly string[], most = 6): string {
     words.length > most ? [...words.slice(0, most - 1), `${words.length - most + 1} more`] : words;
   return shown.length < 2 ? shown.join('') : `${shown.slice(0, -1).join(', ')} and ${shown.at(-1) ?? ''}`;
 }
+
+/** Consecutive failed checks against their threshold: `1 of 3 failures`, and `45 failures` once it is exceeded. */
+export function failureCount(failures: number, threshold: number): string {
+  return failures > threshold
+    ? counted(failures, 'failure')
+    : `${failures} of ${counted(threshold, 'failure')}`;
+}
