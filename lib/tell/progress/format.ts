@@ -1,6 +1,7 @@
 /** Writes one line of text per event. Golden logs consist of these lines. */
 import type { Decision } from '../../model/decision.ts';
 import type { Operation } from '../../model/operation.ts';
+import { stepLabel } from '../../model/step-names.ts';
 import type { CopyProof } from '../../decide/copy-proofs.ts';
 import { formatDuration } from '../../util/units.ts';
 import { oneLine } from '../../util/text.ts';
@@ -25,13 +26,13 @@ const formatters: Formatters = {
   decision: (e) => formatDecision(e.decision),
   // The preceding decision has already described the action.
   'operation-started': (e) => `${e.container}: ${e.operation} started${purposeOf(e)}`,
-  'operation-resumed': (e) => `${e.container}: ${e.operation} goes on after ${e.after}`,
+  'operation-resumed': (e) => `${e.container}: ${e.operation} resumed after ${stepLabel(e.after)}`,
   // The step has already reported this.
   answers: () => null,
   'step-started': () => null,
-  'step-progress': (e) => `${e.container}: ${e.step} ${bar(e.percent)}${e.text}`,
-  'step-done': (e) => `${e.container}: ${e.step}: ${e.note}`,
-  'step-failed': (e) => `${e.container}: ${e.step} failed: ${e.note}`,
+  'step-progress': (e) => `${e.container}: ${stepLabel(e.step)} ${bar(e.percent)}${e.text}`,
+  'step-done': (e) => `${e.container}: ${stepLabel(e.step)}: ${e.note}`,
+  'step-failed': (e) => `${e.container}: ${stepLabel(e.step)} failed: ${e.note}`,
   'operation-ended': (e) => `${e.container}: ${e.operation} ${e.status}: ${e.text}`,
   reconciled: (e) => `${e.container}: ${e.text}`,
   brake: (e) => `${e.container === null ? '' : `${e.container}: `}${e.text}`,

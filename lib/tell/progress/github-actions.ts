@@ -6,6 +6,7 @@ import { relative } from 'node:path';
 import { formatProblem, type InventoryProblem } from '../../inventory/problems.ts';
 import { oneLine } from '../../util/text.ts';
 import type { Event, Reporter } from '../../model/events.ts';
+import { stepLabel } from '../../model/step-names.ts';
 import { formatEvent } from './format.ts';
 
 /** `plain` prints the lines; `command` sends a command to the runner, unchanged. */
@@ -51,7 +52,7 @@ function annotation(event: Event): string | null {
         ? annotationCommand('warning', event.container ?? 'ProxWarden', event.text)
         : null;
     case 'step-failed':
-      return annotationCommand('warning', `${event.container}: ${event.step} failed`, event.note);
+      return annotationCommand('warning', `${event.container}: ${stepLabel(event.step)} failed`, event.note);
     case 'decision': {
       const { container, kind } = event.decision;
       return kind === 'blocked' ? annotationCommand('error', `${container} is blocked`, text) : null;

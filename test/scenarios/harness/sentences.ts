@@ -6,6 +6,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseAllDocuments } from 'yaml';
 import * as z from 'zod';
+import { stepLabel } from '../../../lib/model/step-names.ts';
 import { readList } from './written.ts';
 
 export interface Sentence {
@@ -44,11 +45,13 @@ const AGE = String.raw`\d+(?:\.\d+)? (?:ms|s|min|h|d)\b`;
 const ARCHIVE = String.raw`backup-of-\d+\([-+][\dhms]+\)`;
 const listOf = (one: string): string => `(?:${one}(?:, | and |, then ))+${one}`;
 
-/** The names of steps, which no release changes. Some end with their subject or a number. */
+/** The displayed names of steps. Some end with their subject or a number. */
 function stepNames(): string {
   const names = readList().flatMap(([pattern]) => /^(?!notes|HA|warning)\w+: (.*)/.exec(pattern)?.[1] ?? []);
   const patterns = names.map((name) =>
-    name.replaceAll(/[()]/g, String.raw`\$&`).replaceAll('*', String.raw`[\w/-]+`),
+    stepLabel(name)
+      .replaceAll(/[()]/g, String.raw`\$&`)
+      .replaceAll('*', String.raw`[\w/-]+`),
   );
   return `(?<=^|: |after )(?:${patterns.toSorted((a, b) => b.length - a.length).join('|')})(?=: | failed| \\d|$)`;
 }

@@ -1,0 +1,68 @@
+/** How steps are displayed. Journals and JSON keep the stored names, which later runs and other versions look for. */
+
+/** Labels by stored name. A step that is not listed is displayed under its stored name. */
+export const STEP_LABELS: ReadonlyMap<string, string> = new Map(
+  Object.entries({
+    // Failover, start and restart
+    'hooks before': 'run before hooks',
+    'hooks after': 'run after hooks',
+    'wait for turn': 'wait in queue',
+    'wait for needs': 'wait for dependencies',
+    'backup while it runs': 'back up running original',
+    'stop source': 'stop original',
+    'backup source': 'back up original',
+    'source stays stopped': 'keep original stopped',
+    prove: 'verify original is off',
+    retire: 'block autostart',
+    'guard older copies': 'block older copies',
+    target: 'choose target node',
+    verify: 'verify health',
+    'take over': 'make copy current',
+    onboot: 'set onboot',
+    'backup copy': 'back up copy',
+    'lift protection': 'unprotect backup',
+    'clear away': 'discard copy',
+    'clear restore': 'remove partial restore',
+    // Rollback
+    'undo: config': 'roll back config move',
+    'undo: copy': 'roll back copy',
+    'undo: fence': 'roll back fencing',
+    'undo: guard': 'roll back autostart block',
+    'undo: protection': 'roll back backup protection',
+    'undo: source': 'roll back original',
+    // Reconcile and cleanup
+    'bring its line up to date': 'record migration',
+    'keep its vmid': 'reserve vmid',
+    'note its home': 'record home node',
+    'onboot off': 'disable onboot',
+    'put back': 'reinstate original',
+    'read back': 'verify config',
+    'remove guard': 'remove autostart block',
+    'remove guard before the stop': 'remove autostart block early',
+    'switch off': 'power off',
+    watchdog: 'check watchdog',
+    // Test restore
+    'first answer': 'run checks',
+    'stays up': 'verify copy stays up',
+    kept: 'keep for inspection',
+    // Rehearsal
+    'make a container': 'create test container',
+    'make a virtual machine': 'create test VM',
+    'start it': 'start test guest',
+    'back it up': 'back up test guest',
+    'look ahead': 'predict failover',
+    'last look': 'final safety check',
+    'cut the power': 'power off node',
+    'come back': 'wait for failover',
+    'power again': 'power on node',
+    'stay down': 'verify original stays stopped',
+    'wait for the watchdog': 'wait for watchdog',
+  }),
+);
+
+/** The label of a stored step name: `clear away #2` is displayed as `discard copy (attempt 2)`. */
+export function stepLabel(stored: string): string {
+  const [, name = stored, attempt] = /^(.+) #(\S+)$/.exec(stored) ?? [];
+  const label = STEP_LABELS.get(name) ?? name;
+  return attempt === undefined ? label : `${label} (attempt ${attempt})`;
+}
