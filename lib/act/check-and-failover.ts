@@ -56,8 +56,6 @@ export interface RunOptions {
   readonly handOver?: ((op: Operation) => void) | undefined;
   /** How often this command checks the services, ms; undefined: once. */
   readonly everyMs?: number | undefined;
-  /** When all services passed their checks between the previous run and this one, in epoch ms. */
-  readonly answeredAt?: number | null | undefined;
 }
 
 export interface RunResult {
@@ -132,7 +130,7 @@ export async function runOnce(context: ActContext, options: RunOptions): Promise
     await options.cleanUp(context, { observation, isHeld, mayDelete });
     await watchPlugs(context, observation);
     await checkPairs(context, observation);
-    recordAvailability(context, seen.value.observation, seen.value.decisions, options.answeredAt ?? null);
+    recordAvailability(context, seen.value.observation, seen.value.decisions, hands.moving);
   }
   const state = context.state.read();
   const known = { inventory: context.inventory, observation: last.observation, state };
@@ -156,14 +154,14 @@ function isQueued({ kind, gates }: Decision): boolean {
 type Executor = (op: Operation) => Promise<void> | undefined;
 
 /** The running operations, and whether this poll counts toward the check thresholds. */
-type PollContext = Pick<ReturnType<typeof busyGuests>, 'busy' | 'pendingCopies'> & {
+type PollContext = Pick<ReturnType<typeof busyGuests>, 'busy' | 'moving' | 'pendingCopies'> & {
   readonly count: boolean;
 };
 
 async function pollAndAct(
   context: ActContext,
   options: RunOptions,
-  { busy, pendingCopies, count }: PollContext,
+  { busy, moving, pendingCopies, count }: PollContext,
   execute: Executor,
 ): Promise<Pick<RunResult, 'observation' | 'decisions' | 'findings'>> {
   const { inventory, apis, runtime, signal, silences, state } = context;
@@ -180,7 +178,7 @@ async function pollAndAct(
   });
   const updatedState = options.dryRun
     ? state.read()
-    : await applyObservation(context, observation, { count, everyMs: options.everyMs });
+    : await applyObservation(context, observation, { count, everyMs: options.everyMs, moving });
   if (!options.dryRun && options.only === undefined) {
     writeObservation(state.local, observation);
     if (count) await recordPeerPower(context, observation, before);

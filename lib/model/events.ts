@@ -115,6 +115,8 @@ export type Event =
       /** For a finished failover: the downtime and the data loss. */
       readonly outageMs?: number | null;
       readonly lostMs?: number | null;
+      /** When the restored backup was created, epoch ms. */
+      readonly backupAt?: number | null;
     }
   | {
       /**
@@ -128,14 +130,32 @@ export type Event =
       /** As for the end of the operation. */
       readonly outageMs: number | null;
       readonly lostMs: number | null;
+      readonly backupAt?: number | null;
     }
-  | { readonly kind: 'reconciled'; readonly container: string; readonly text: string }
+  | {
+      readonly kind: 'reconciled';
+      readonly container: string;
+      readonly text: string;
+      readonly oldCopy?: OldCopy;
+    }
   | {
       /** A pause or a maintenance begins or ends. */
       readonly kind: 'brake';
       readonly container: string | null;
       readonly text: string;
     };
+
+/** An old copy that ProxWarden now keeps stopped. */
+export interface OldCopy {
+  /** `CT 101`. */
+  readonly label: string;
+  readonly node: string;
+  /** Its node has been unreachable since the failover. */
+  readonly wasAway: boolean;
+  readonly wasRunning: boolean;
+  /** It is on the guest's home node. */
+  readonly isAtHome: boolean;
+}
 
 /** Kinds that are kept in state/events.ndjson: transitions, never single check results. */
 export function isTransition(event: Event): boolean {

@@ -177,6 +177,8 @@ export const Operation = z.object({
     /** The duration expected from earlier operations, and whether the service responds by then; absent: unknown. */
     expected: z.object({ ms: z.number(), answers: z.boolean() }).optional(),
     detectedAt: z.number().nullable(),
+    /** When the outage began. Earlier than `detectedAt` if a check passed in between, or runs were missed. */
+    downSince: z.number().optional(),
     verifiedAt: z.number().nullable(),
     tried: z.array(z.string()),
     /**

@@ -24,9 +24,11 @@ export const GuestDay = z.object({
    */
   runs: z.number().int().min(0),
   healthy: z.number().int().min(0),
-  /** Total milliseconds between such runs, and the part of that time that ended in an unhealthy run. */
+  /** Total milliseconds between such runs, and the part of that time from a first failure to the recovery. */
   seenMs: z.number().min(0),
   downMs: z.number().min(0),
+  /** During an outage: the time up to which `downMs` includes it, epoch ms. Earlier versions drop this field. */
+  downUntil: z.number().optional(),
   /** When the last such run was, epoch ms. */
   lastAt: z.number(),
   /**

@@ -12,7 +12,7 @@ import { scratchFolder } from '../scratch.ts';
 /** Makes runs at these times, which find this world. */
 function runs(
   t: TestContext,
-  found: readonly (readonly [at: number, w: World, answeredAt?: number])[],
+  found: readonly (readonly [at: number, w: World])[],
   spoil: (dir: string) => void = () => undefined,
 ) {
   const dir = scratchFolder('note-day');
@@ -20,12 +20,11 @@ function runs(
   spoil(dir);
   const told: Event[] = [];
   const reporter = { report: (event: Event) => void told.push(event) };
-  for (const [at, w, answeredAt] of found)
+  for (const [at, w] of found)
     recordAvailability(
       { inventory: w.inventory, state: { local: dir, read: () => w.state }, reporter },
       { ...w.observation, at },
       w.decisions(),
-      answeredAt,
     );
   const record: GuestDay | undefined = readDays(dir, NOW).days[0]?.containers['dns'];
   return { record, told };
@@ -51,10 +50,10 @@ test('healthy and unhealthy runs, the time between them, and how long it was dow
   assert.equal(record?.hours, '12:5/3/9');
 });
 
-test('what still answered between two runs was not down until then', (t) => {
+test('an outage starts with its first failed check', (t) => {
   const { record } = runs(t, [
     [NOW, well()],
-    [NOW + MINUTE, down(), NOW + 50_000],
+    [NOW + MINUTE, down().but((w) => w.record('dns', { firstFailureAt: NOW + 50_000 }))],
   ]);
   assert.deepEqual([record?.seenMs, record?.downMs], [MINUTE, 10_000]);
 });

@@ -33,15 +33,12 @@ function ran(t: TestContext, found: Partial<RunResult> = {}) {
 }
 
 test('what the last run has said holds while all services answer, and for a minute at most', async (t) => {
-  const { clock, glances, note } = ran(t);
+  const { clock, glances } = ran(t);
   await clock.advance(50 * SECOND);
   assert.equal(await glances.pollIfHealthy(), RUN);
-  assert.equal(glances.lastHealthyAt, NOW + 50 * SECOND);
   // The next look would come too late.
   await clock.advance(1);
   assert.equal(await glances.pollIfHealthy(), null);
-  note();
-  assert.equal(glances.lastHealthyAt, null);
 });
 
 test('`status` counts them; of a runner that hangs the time stands still', async (t) => {
@@ -64,7 +61,6 @@ test('one that does not answer is looked at by a whole run', async (t) => {
   service.answers = false;
   await clock.advance(10 * SECOND);
   assert.equal(await glances.pollIfHealthy(), null);
-  assert.equal(glances.lastHealthyAt, null);
 });
 
 test('after a run that had something to do or to say there is another', async (t) => {

@@ -11,7 +11,7 @@ import { EventRecord, Operation } from '../../lib/model/operation.ts';
 import { State } from '../../lib/model/state/state.ts';
 import { isWarning, verifiedOnlyRunning, warning } from '../../lib/model/step-note.ts';
 import { readEvents } from '../../lib/state/events.ts';
-import { mergeAcrossHosts, inventoryAlerts } from '../../lib/tell/notify/broken-inventory.ts';
+import { mergeAcrossHosts, inventoryAlerts, withdrawnAlert } from '../../lib/tell/notify/broken-inventory.ts';
 import { reconcileAlerts, type Alert } from '../../lib/tell/notify/notices.ts';
 import { outagesOf } from '../../lib/features/report/tell/outages.ts';
 import { scratch } from './children.ts';
@@ -90,7 +90,7 @@ test('an inventory error is reported once, whatever its wording', () => {
   assert.equal(fold(stored, broken('another wording', 'a')).notices.length, 0);
   assert.equal(fold(stored, broken('another error', 'b')).notices.length, 1);
 
-  // The release identifies an error by its text alone. Another text replaces it, and does not resolve it.
+  // The release identifies an error by its text alone.
   const same = Object.entries(storedNeeds()).map(([key, { title, text }]) => ({
     key: key.replace('host-a', 'host-b'),
     container: null,
@@ -99,17 +99,25 @@ test('an inventory error is reported once, whatever its wording', () => {
     fingerprint: 'a',
   }));
   assert.equal(fold(storedNeeds(), same).notices.length, 0);
-  assert.deepEqual(
-    fold(storedNeeds(), broken('another wording', 'a')).notices.map(({ urgency }) => urgency),
-    ['urgent'],
+  // The upgrade has reworded the error. From then on, the fingerprint identifies it.
+  const upgraded = fold(storedNeeds(), broken('another wording', 'a'));
+  assert.deepEqual(upgraded.notices, []);
+  assert.equal(fold(upgraded.ledger, broken('another error', 'b')).notices.length, 1);
+
+  const gone = [withdrawnAlert('host-a', 'any wording')];
+  assert.equal(fold(storedNeeds(), gone).notices.length, 1);
+  const storedGone = Object.fromEntries(
+    Object.entries(storedNeeds()).map(([key, need]) => [key, { ...need, title: 'the inventory is gone' }]),
   );
+  assert.deepEqual(fold(storedGone, gone).notices, []);
+  assert.equal(fold(storedGone, broken('one wording', 'a')).notices.length, 1);
 });
 
-test('an alert that the release sent is resolved under its stored title', () => {
+test('an alert that the release sent is resolved by its key', () => {
   const { ledger, notices } = reconcileAlerts(storedNeeds(), [], FOLD);
   assert.deepEqual(ledger, {});
   assert.deepEqual(
-    notices.map(({ urgency, title }) => [urgency, title.includes('the inventory is broken')]),
-    [['info', true]],
+    notices.map(({ urgency, title }) => [urgency, title]),
+    [['info', 'Resolved: the inventory is valid']],
   );
 });

@@ -58,6 +58,7 @@ export async function beginOperation(
     action === null ? null : estimatorFromJournals(context).wayBack(action, null, hasOnlyStatusCheck(guest));
   const data = {
     detectedAt: record.firstFailureAt,
+    ...(record.downSince === null ? {} : { downSince: record.downSince }),
     inPlace: kind === 'failover' ? null : decision.current,
     turn: action === null || !acquiresSlotLater(action),
     ...(estimate == null

@@ -39,6 +39,7 @@ export async function finishOperation(context: OperationContext, outcome: Operat
     next: outcome.next,
     since: op.data.detectedAt,
     ...failoverCost(op),
+    backupAt: op.data.backupAt,
   });
 }
 
@@ -56,8 +57,8 @@ export async function recordServiceUp(
       ...healthyVerdict(op, now),
     };
   });
-  const { outageMs, lostMs } = failoverCost({ ...op, status: 'done' });
-  reporter.report({ kind: 'answers', operation: op.id, container: op.container, text, outageMs, lostMs });
+  const cost = { ...failoverCost({ ...op, status: 'done' }), backupAt: op.data.backupAt };
+  reporter.report({ kind: 'answers', operation: op.id, container: op.container, text, ...cost });
 }
 
 /** Whether a failover failed, or incurred a stop or a restore without moving the guest. */

@@ -1,6 +1,7 @@
 /** Runs a small reconcile operation, journaling its steps and reporting the result. */
 import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { OldCopy } from '../../model/events.ts';
 import type { Operation } from '../../model/operation.ts';
 import { endOperation } from '../../model/phase.ts';
 import type { ActContext } from './context.ts';
@@ -17,13 +18,19 @@ export async function runReconcileOperation(
   reason: string,
   steps: (op: Operation) => Step[],
   data: Partial<Operation['data']> = {},
+  oldCopy?: OldCopy,
 ): Promise<boolean> {
   const { operations, runtime, reporter } = context;
   const op = createOperation(context, guest, { kind: 'reconcile', reason, action: null, data });
   try {
     for (const step of steps(op)) await runStep({ ...context, op, guest }, step);
     endOperation(op, 'done', runtime.clock.now());
-    reporter.report({ kind: 'reconciled', container: guest.name, text: reason });
+    reporter.report({
+      kind: 'reconciled',
+      container: guest.name,
+      text: reason,
+      ...(oldCopy === undefined ? {} : { oldCopy }),
+    });
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
     endOperation(op, 'failed', runtime.clock.now());

@@ -14,6 +14,8 @@ import { rehearsalJournals } from './journals.ts';
 /** Guests with a running operation or an unreadable journal, and the copies that are being created. */
 export function busyGuests(context: Pick<ActContext, 'operations' | 'inventory'>): {
   busy: Map<string, string>;
+  /** Guests that a planned move has stopped, or is about to stop. */
+  moving: Set<string>;
   pendingCopies: PendingCopy[];
   cut: Operation[];
   problems: string[];
@@ -27,7 +29,14 @@ export function busyGuests(context: Pick<ActContext, 'operations' | 'inventory'>
       : [problem.container])
       busy.set(name, `in ${problem.path} (which can't be read)`);
   const pendingCopies = running.map(pendingCopyOf).filter((copy) => copy !== null);
-  return { busy, pendingCopies, cut: running, problems: problems.map((p) => p.message) };
+  const moving = new Set(running.filter(isPlannedDowntime).map((op) => op.container));
+  return { busy, moving, pendingCopies, cut: running, problems: problems.map((p) => p.message) };
+}
+
+/** Whether a healthy guest is being moved, and the move is going as planned. */
+function isPlannedDowntime({ kind, data }: Operation): boolean {
+  const hasProblem = data.undoing !== null || data.failed !== null || data.waited !== undefined;
+  return kind === 'failover' && data.detectedAt === null && data.verifiedAt === null && !hasProblem;
 }
 
 /** Throws LockedError while the guest has a running operation. `hint`: the operator's next step. */

@@ -22,6 +22,8 @@ import { stopSource } from './source.ts';
 import type { ReconcileFinding } from './finding.ts';
 import { isHaStartRequested } from '../../decide/nodes/ha-guard.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
+import { homeOf } from '../../decide/copies/home.ts';
+import type { OldCopy } from '../../model/events.ts';
 import { runsWithoutConfig } from '../../decide/copies/outdated-view.ts';
 
 const POLL_INTERVAL_MS = 1_000;
@@ -50,11 +52,12 @@ export function olderCopyFinding(
 /** `unlock`: a root shell removes the lock of an interrupted backup first. */
 export function returnedCopyFinding(
   guest: ProtectedGuest,
-  { current }: Copies,
+  copies: Copies,
   old: Copy,
   observation: Observation,
   { unlock = false }: { readonly unlock?: boolean } = {},
 ): ReconcileFinding | null {
+  const { current } = copies;
   const view = observation.clusters[old.cluster];
   const detail = detailOf(view, old);
   if (view === undefined || detail === undefined || current === null) return null;
@@ -83,14 +86,22 @@ export function returnedCopyFinding(
       text: `${what}, it is ${detail.status ?? 'of unknown state'} and locked (${detail.lock}): on ${old.node}, \`${guestCommand(old, 'unlock')}\`, then it is kept down`,
       act: null,
     };
+  const home = homeOf(guest, copies, observation);
+  const oldCopy: OldCopy = {
+    label: guestLabel(old),
+    node: old.node,
+    // An old copy is marked as retired as soon as its node responds.
+    wasAway: !isRetired(detail),
+    wasRunning: detail.status === 'running',
+    isAtHome: home?.cluster === old.cluster && home.node === old.node,
+  };
   return {
     container: guest.name,
     text: `${what}: ${[...(unlock ? ['it is unlocked'] : []), ...todo].join(', ')}`,
     // Starting a guarded guest becomes a request to the HA manager, which then keeps the guest running (PROXMOX.md,
     // “Keep a dead node’s container from starting”).
     loud: detail.status === 'running' || isHaStartRequested(guard?.entry),
-    act: (context) =>
-      keepStopped(context, guest, { old, current, unlock, isRunning: detail.status === 'running' }),
+    act: (context) => keepStopped(context, guest, { old, current, unlock, oldCopy }),
     neverTwo: true,
   };
 }
@@ -112,12 +123,12 @@ function requiredActions(detail: GuestDetail, guard: GuardParts | null): string[
 async function keepStopped(
   context: ActContext,
   guest: ProtectedGuest,
-  { old, current, unlock, isRunning }: { old: Copy; current: Copy; unlock: boolean; isRunning: boolean },
+  { old, current, unlock, oldCopy }: { old: Copy; current: Copy; unlock: boolean; oldCopy: OldCopy },
 ): Promise<boolean> {
   const { cluster } = old;
   const closes = context.inventory.clusters[cluster]?.lowerVotes !== undefined;
   const isPaired = context.inventory.clusters[cluster]?.pair !== undefined;
-  if (isPaired && isRunning)
+  if (isPaired && oldCopy.wasRunning)
     context.reporter.report({
       kind: 'note',
       level: 'warn',
@@ -126,12 +137,19 @@ async function keepStopped(
       urgent: true,
       text: `${copyName(old, guest.cluster)} started beside ${copyName(current, guest.cluster)} (split-brain), and is being stopped. Data that clients wrote to it is not in the current copy.`,
     });
-  return runReconcileOperation(context, guest, `keep ${copyName(old, guest.cluster)} down`, () => [
-    ...(unlock ? [{ name: 'unlock', run: (c: OperationContext) => removeBackupLock(c, old) }] : []),
-    ...keepStoppedSteps(old, current),
-    ...(isPaired ? [{ name: 'read back', run: (c: OperationContext) => assertOnbootOff(c, old) }] : []),
-    ...(closes ? [{ name: 'watchdog', run: (c: OperationContext) => disarmNodeWatchdog(c, old) }] : []),
-  ]);
+  return runReconcileOperation(
+    context,
+    guest,
+    `keep ${copyName(old, guest.cluster)} down`,
+    () => [
+      ...(unlock ? [{ name: 'unlock', run: (c: OperationContext) => removeBackupLock(c, old) }] : []),
+      ...keepStoppedSteps(old, current),
+      ...(isPaired ? [{ name: 'read back', run: (c: OperationContext) => assertOnbootOff(c, old) }] : []),
+      ...(closes ? [{ name: 'watchdog', run: (c: OperationContext) => disarmNodeWatchdog(c, old) }] : []),
+    ],
+    {},
+    oldCopy,
+  );
 }
 
 /** The steps that stop an older copy and keep it stopped. */

@@ -28,20 +28,23 @@ export function recordAvailability(
   },
   { at, probes }: Observation,
   decisions: readonly Decision[],
-  /** When all services last passed their checks since the previous run, in epoch ms; null if they were not checked. */
-  answeredAt: number | null = null,
+  /** Guests in a planned move, whose downtime is not an outage. */
+  moving: ReadonlySet<string> = new Set(),
 ): void {
   const { containers } = state.read();
   const seen = decisions.flatMap((decision) => {
     const guest = inventory.guests[decision.container];
     if (guest === undefined || !countsForAvailability(decision)) return [];
-    const outSince = containers[guest.name]?.firstFailureAt ?? at;
-    return [{ guest, outMs: at - outSince, ...healthOf(decision, probes[guest.name]) }];
+    const health = healthOf(decision, probes[guest.name]);
+    if (!health.healthy && moving.has(guest.name)) return [];
+    const { firstFailureAt, downSince, streak } = containers[guest.name] ?? {};
+    const since = health.healthy ? (streak?.answeredAt ?? streak?.since) : (firstFailureAt ?? downSince);
+    return [{ guest, since: since ?? at, ...health }];
   });
   if (seen.length === 0) return;
   try {
     updateDay(state.local, at, (day) => {
-      for (const sample of seen) addSample(day, sample, at, answeredAt);
+      for (const sample of seen) addSample(day, sample, at);
     });
   } catch (error) {
     if (!(error instanceof StateError)) throw error;
@@ -52,8 +55,8 @@ export function recordAvailability(
 interface HealthSample {
   readonly guest: ProtectedGuest;
   readonly healthy: boolean;
-  /** How long the guest has been down, including inconclusive runs. */
-  readonly outMs: number;
+  /** Since when the guest has been healthy, or failing (including inconclusive runs), epoch ms. */
+  readonly since: number;
   /** The latency of the slowest check, if the guest is healthy. */
   readonly latencyMs: number | null;
 }
@@ -71,29 +74,28 @@ function countsForAvailability({ verdict: { kind }, gates }: Decision): boolean 
 function healthOf(
   { verdict }: Decision,
   probes: readonly ProbeResult[] = [],
-): Omit<HealthSample, 'guest' | 'outMs'> {
+): Omit<HealthSample, 'guest' | 'since'> {
   const healthy = verdict.kind === 'healthy';
   const times = probes.map((probe) => probe.latencyMs).filter((ms) => ms !== null);
   return { healthy, latencyMs: healthy && times.length > 0 ? Math.max(...times) : null };
 }
 
-function addSample(
-  day: Day,
-  { guest, healthy, outMs, latencyMs }: HealthSample,
-  at: number,
-  answeredAt: number | null,
-): void {
+function addSample(day: Day, { guest, healthy, since, latencyMs }: HealthSample, at: number): void {
   const record: GuestDay = (Object.hasOwn(day.containers, guest.name)
     ? day.containers[guest.name]
     : undefined) ?? { runs: 0, healthy: 0, seenMs: 0, downMs: 0, lastAt: at, latency: {}, maxMs: null };
-  // Negative: another run wrote first, or the clock was set back.
-  const gapMs = at - record.lastAt;
-  const known = gapMs <= Math.max(GAP_INTERVALS * guest.intervalMs, GAP_MS);
-  const spanMs = Math.max(known ? gapMs : healthy ? 0 : Math.min(gapMs, outMs), 0);
+  // A run that started earlier may write later, and the clock may have been set back.
+  if (at >= record.lastAt) {
+    const gapMs = at - record.lastAt;
+    const isObserved = gapMs <= Math.max(GAP_INTERVALS * guest.intervalMs, GAP_MS);
+    const downMs = Math.min(downtimeSinceLastRun(record, { healthy, since }, at, isObserved), gapMs);
+    record.seenMs += isObserved ? gapMs : downMs;
+    record.downMs += downMs;
+    if (healthy) delete record.downUntil;
+    else record.downUntil = Math.max(at, since);
+  }
   record.runs += 1;
-  record.seenMs += spanMs;
   if (healthy) record.healthy += 1;
-  else record.downMs += Math.min(spanMs, Math.max(at - (answeredAt ?? 0), 0));
   record.lastAt = Math.max(record.lastAt, at);
   if (latencyMs !== null) {
     const bucket = bucketOf(latencyMs);
@@ -102,4 +104,18 @@ function addSample(
   }
   record.hours = withRun(record.hours ?? '', at, healthy, latencyMs);
   day.containers[guest.name] = record;
+}
+
+/** An outage lasts from the first failed check to the first passed one, as in notifications and the history. */
+function downtimeSinceLastRun(
+  { downUntil }: GuestDay,
+  { healthy, since }: Pick<HealthSample, 'healthy' | 'since'>,
+  at: number,
+  isObserved: boolean,
+): number {
+  if (!healthy) return Math.max(at - (isObserved ? (downUntil ?? since) : since), 0);
+  if (downUntil === undefined) return 0;
+  // No run is recorded during a long failover, but the failover itself has seen the recovery.
+  if (since >= downUntil && (isObserved || since < at)) return since - downUntil;
+  return isObserved ? Math.max(at - downUntil, 0) : 0;
 }

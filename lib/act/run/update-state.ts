@@ -43,7 +43,7 @@ const WEEK_MS = 7 * 86_400_000;
 export async function applyObservation(
   context: ActContext,
   observation: Observation,
-  { count, everyMs }: { count: boolean; everyMs?: number | undefined },
+  { count, everyMs, moving }: { count: boolean; everyMs?: number | undefined; moving?: ReadonlySet<string> },
 ): Promise<State> {
   const { inventory, state, runtime, reporter } = context;
   if (count) await recordNetworkPosition(context, observation);
@@ -81,11 +81,14 @@ export async function applyObservation(
         now,
       });
       const counted = updateCounts(record, assessment.verdict, guest, now, countContext);
+      // A planned move is not an outage. Its failures still count, because they explain those of dependent guests.
+      const isMoving = moving?.has(guest.name) === true;
+      if (isMoving && !record.down) Object.assign(counted, { down: false, downSince: null });
       const outages = updateOutages(s.containers[guest.name] ?? record, counted, {
         guest,
         observation,
         current,
-        held: countContext.held || s.paused !== null,
+        held: countContext.held || isMoving || s.paused !== null,
         elsewhere:
           externalFailure(guest, observation.probes[guest.name] ?? [], { inventory, state: s }) !== null,
         lacksNeed: hasFailedDependency(assessment, assessments, { inventory, observation }),

@@ -189,7 +189,6 @@ async function oneRun(
     only,
     handOver: take,
     everyMs: pace?.everyMs,
-    answeredAt: glances?.lastHealthyAt,
   });
   const ran =
     args.dryRun || only !== undefined ? seen : { ...seen, state: await features.dailyCheck(session, seen) };

@@ -27,7 +27,10 @@ export async function runCheck(args: CheckArgs, invocation: Invocation): Promise
     const { inventory, state, apis, runtime, signal } = session;
     const only = selectGuests(inventory, args.names, args.cluster);
     const observation = await observe({ inventory, state: state.read(), apis, runtime, signal, only });
-    const folded = await applyObservation(session, observation, { count: args.count });
+    const folded = await applyObservation(session, observation, {
+      count: args.count,
+      moving: busyGuests(session).moving,
+    });
     if (only === undefined) writeObservation(state.local, observation);
     const now = runtime.clock.now();
     const decisions = decide({

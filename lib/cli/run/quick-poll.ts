@@ -17,8 +17,6 @@ export class QuickPoller {
   readonly #folder: string;
   #last: { readonly at: number; readonly run: IterationResult; readonly guests: ProtectedGuest[] } | null =
     null;
-  /** When all checks last passed in a quick poll, epoch ms; null if there was none since the last run. */
-  lastHealthyAt: number | null = null;
 
   /** `folder`: the directory for files that are local to this host. */
   constructor(
@@ -38,14 +36,12 @@ export class QuickPoller {
     if (this.#last === null || startedAt + this.#pace.everyMs > this.#last.at + QUICK_POLL_WINDOW_MS)
       return null;
     if (!(await allChecksPassQuickly(this.#last.guests, this.#runtime, this.#signal))) return null;
-    this.lastHealthyAt = startedAt;
     recordQuickPoll(this.#folder, startedAt);
     return this.#last.run;
   }
 
   /** Records a full run that started at `at`. */
   recordFullRun(at: number, run: IterationResult, inventory: Inventory, result: RunResult): void {
-    this.lastHealthyAt = null;
     const isQuiet = result.outcomes.length + result.findings.length + result.problems.length === 0;
     const guests = isQuiet ? guestsIfAllHealthy(inventory, result) : null;
     this.#last = guests === null ? null : { at, run, guests };

@@ -52,10 +52,13 @@ export function updateCounts(
 
 /** Records when the outage ended: at the first passed check, which may have come right after a copy's start. */
 function recoveryStreak(
-  { downSince, verdict, successes, lastHealthyAt }: GuestState,
+  { downSince, verdict, successes, lastHealthyAt, streak: before }: GuestState,
   streak: Streak,
 ): Streak {
   if (downSince === null || lastHealthyAt === null || lastHealthyAt < downSince) return streak;
+  // A failback or a gap between runs restarts the streak, but the outage had ended before.
+  if (before?.kind === 'healthy' && before !== streak)
+    return { ...streak, answeredAt: before.answeredAt ?? before.since };
   return successes === 0 && verdict?.kind === 'healthy' ? { ...streak, answeredAt: lastHealthyAt } : streak;
 }
 

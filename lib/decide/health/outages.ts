@@ -25,7 +25,7 @@ interface OutageContext {
   readonly guest: ProtectedGuest;
   readonly observation: Observation;
   readonly current: Copy | null;
-  /** The guest is in maintenance, or ProxWarden is paused: an operator is working on it. */
+  /** The guest is in maintenance or in a planned move, or ProxWarden is paused: an operator is working on it. */
   readonly held: boolean;
   /** Only a check of something external fails, while the guest's own page responds. */
   readonly elsewhere: boolean;

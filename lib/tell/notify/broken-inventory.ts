@@ -10,6 +10,8 @@ const KEY = /^inventory (.*) ([0-9a-f]{12})$/;
 /** The alerts of a host that has not run for this long are ignored. */
 const HOST_STALE_MS = 15 * 60_000;
 const MAX_NAMES = 5;
+/** The fingerprint of a missing inventory. */
+const WITHDRAWN = 'withdrawn';
 
 /** An alert with the errors and what is still protected; none if the files are valid. `host`: where the files are. */
 export function inventoryAlerts(
@@ -49,6 +51,7 @@ export function withdrawnAlert(host: string, why: string): Alert {
     title: 'the inventory is gone',
     text: `${why}. Until it is back, ProxWarden watches and protects nothing`,
     next: 'put it back; if you have taken it away on purpose, `proxwarden uninstall` ends the runs, too',
+    fingerprint: WITHDRAWN,
   });
 }
 
@@ -92,13 +95,22 @@ export function mergeAcrossHosts(
   };
 }
 
-/** Versions without `fingerprint` drop it, and identify the error only by the digest of its text in the key. */
 function isSameError(
   found: Alert,
-  stored: { readonly key: string; readonly fingerprint?: string | undefined },
+  stored: Pick<State['needs'][string], 'title' | 'fingerprint'> & { readonly key: string },
 ): boolean {
   if (found.fingerprint !== undefined && found.fingerprint === stored.fingerprint) return true;
-  return KEY.exec(found.key)?.[2] === KEY.exec(stored.key)?.[2];
+  const [, host, digest] = KEY.exec(found.key) ?? [];
+  const [, storedHost, storedDigest] = KEY.exec(stored.key) ?? [];
+  if (digest === storedDigest) return true;
+  // Versions without `fingerprint` stored only a digest of their own wording, so this host's open alert is taken to be
+  // about the same error. They wrote this title. Never reword it.
+  const wasWithdrawn = stored.title === 'the inventory is gone';
+  return (
+    stored.fingerprint === undefined &&
+    host === storedHost &&
+    wasWithdrawn === (found.fingerprint === WITHDRAWN)
+  );
 }
 
 function listed(names: readonly string[]): string {

@@ -53,17 +53,18 @@ export function composeMessage(notices: readonly Notice[]): Message {
   };
 }
 
-/** Drops redundant notices. For example, "up again" already implies that the guest's alert is resolved. */
+/** Drops redundant notices. For example, a guest that is up again needs no second "Resolved". */
 function withoutRepeats(notices: readonly Notice[]): readonly Notice[] {
   const up = new Set(notices.flatMap(({ topic, container }) => (topic === 'up' ? [container] : [])));
   const reported = new Set(
     notices.flatMap(({ replacesDown, container }) => (replacesDown === true ? [container] : [])),
   );
-  return notices.filter(({ topic, urgency, container }) =>
-    topic === 'down'
-      ? !reported.has(container)
-      : topic !== 'needs-person' || urgency !== 'info' || container === null || !up.has(container),
-  );
+  const returned = new Set(notices.flatMap(({ topic, title }) => (topic === 'returned' ? [title] : [])));
+  return notices.filter(({ topic, urgency, container, title }) => {
+    if (topic === 'down') return !reported.has(container);
+    if (topic !== 'needs-person' || urgency !== 'info') return true;
+    return container === null ? !returned.has(title) : !up.has(container);
+  });
 }
 
 /** A phone shows this much of a title. */

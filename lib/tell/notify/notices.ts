@@ -9,6 +9,8 @@ import { measuredIntervalMs } from '../../decide/health/poll-rate.ts';
 import { formatDuration, formatMoment, formatSince } from '../../util/units.ts';
 import type { Event } from '../../model/events.ts';
 import { getOwn } from '../../util/lists.ts';
+import { RESOLVED } from '../progress/group-messages.ts';
+import { failbackAdvice, nodeIsBackTitle, resolutionOf } from './resolved.ts';
 
 export const Notice = z.object({
   /** Deduplication key: each fact is reported once. */
@@ -38,11 +40,12 @@ type Urgency = Notice['urgency'];
 export function noticeOf(event: Event, at: number): Notice | null {
   switch (event.kind) {
     case 'availability': {
-      const { container, down, reason, lastedMs, failedOver } = event;
-      const again = lastedMs === null ? '' : ` after ${formatSince(at - lastedMs, at)}`;
+      const { container, down, reason, since, lastedMs, failedOver } = event;
       if (down) return createNotice(at, 'down', 'warning', container, `${container} is down`, reason);
+      const from = since === null ? '' : ` (from ${formatMoment(since, at)})`;
+      const text = lastedMs === null ? '' : `Downtime: ${formatDuration(lastedMs)}${from}.`;
       return {
-        ...createNotice(at, 'up', 'info', container, `${container} is up again${again}`, ''),
+        ...createNotice(at, 'up', 'info', container, `${RESOLVED}${container} is up`, text),
         ...(failedOver === true ? { unless: 'failover' } : {}),
       };
     }
@@ -60,21 +63,14 @@ export function noticeOf(event: Event, at: number): Notice | null {
           'failover',
           'info',
           container,
-          `${container} answers again`,
-          `${text}${costText(event)}`,
+          `${RESOLVED}${container} is up`,
+          `${text}${costText(event, at)}`,
         ),
         key: `${operation} answers`,
       };
     }
     case 'reconciled':
-      return createNotice(
-        at,
-        'returned',
-        'warning',
-        event.container,
-        `${event.container}: ProxWarden has cleared up`,
-        `${event.text}: done, nothing is left for you to do`,
-      );
+      return reconciledNotice(event, at);
     case 'brake': {
       const what = event.container ?? 'ProxWarden';
       return createNotice(at, 'brake', 'info', event.container, `${what}: ${event.text}`, '');
@@ -98,6 +94,26 @@ export function noticeOf(event: Event, at: number): Notice | null {
   }
 }
 
+function reconciledNotice(
+  { container, text, oldCopy }: Extract<Event, { kind: 'reconciled' }>,
+  at: number,
+): Notice {
+  const notice = (urgency: Urgency, title: string, details: string): Notice =>
+    createNotice(at, 'returned', urgency, container, title, details);
+  if (oldCopy === undefined)
+    return notice('info', `${container}: fixed automatically`, `Done: ${text}. No action is required.`);
+  const { label, node, wasAway, wasRunning, isAtHome } = oldCopy;
+  const advice = wasAway && isAtHome ? { next: failbackAdvice(container) } : {};
+  const old = `the old copy (${label} on ${node})`;
+  if (wasRunning)
+    return {
+      ...notice('warning', `${container}: old copy stopped`, `${old} was running and has been stopped`),
+      ...advice,
+    };
+  const title = wasAway ? `${RESOLVED}${nodeIsBackTitle(node)}` : `${container}: old copy kept stopped`;
+  return { ...notice('info', title, `${old} stays stopped`), ...advice };
+}
+
 /** Rebuilds an operation's notices from its journal. An uninterrupted run has already sent them. */
 export function noticesOfOperation(op: Operation): Notice[] {
   const base = { operation: op.id, of: op.kind, container: op.container, since: op.data.detectedAt };
@@ -109,7 +125,10 @@ export function noticesOfOperation(op: Operation): Notice[] {
   const end =
     op.status === 'running'
       ? null
-      : endedNotice({ ...base, ...failoverCost(op), status: op.status, text }, op.endedAt ?? op.createdAt);
+      : endedNotice(
+          { ...base, ...failoverCost(op), backupAt: op.data.backupAt, status: op.status, text },
+          op.endedAt ?? op.createdAt,
+        );
   return end === null ? begin : [...begin, end];
 }
 
@@ -153,7 +172,7 @@ function endedNotice(event: Ended, at: number): Notice | null {
       urgency,
       container,
       `${container}: ${name} ${word}`,
-      `${text}${costText(event)}`,
+      `${text}${costText(event, at)}`,
     ),
     key: `${operation} ended`,
     ...(status === 'cancelled' ? ofOutage(event, `called off: ${text}`) : {}),
@@ -162,10 +181,14 @@ function endedNotice(event: Ended, at: number): Notice | null {
 }
 
 /** Describes the downtime and data loss of a failover, as a suffix for its message. */
-function costText({ outageMs = null, lostMs = null }: Pick<Ended, 'outageMs' | 'lostMs'>): string {
-  const lost = lostMs === null ? '' : `what was written in the ${formatDuration(lostMs)} before that is lost`;
+function costText(
+  { outageMs = null, lostMs = null, backupAt = null }: Pick<Ended, 'outageMs' | 'lostMs' | 'backupAt'>,
+  now: number,
+): string {
   if (outageMs === null) return '';
-  return `; it was down for ${formatDuration(outageMs)}${lost === '' ? '' : `, and ${lost}`}`;
+  const source = backupAt === null ? '' : ` (restored from the ${formatMoment(backupAt, now)} backup)`;
+  const loss = lostMs === null ? '' : ` Data loss: ${formatDuration(lostMs)}${source}.`;
+  return `. Downtime: ${formatDuration(outageMs)}.${loss}`;
 }
 
 function createNotice(
@@ -219,6 +242,8 @@ interface FoldInput {
    * alert is kept and nothing is sent.
    */
   readonly unsettled: ReadonlySet<string>;
+  /** The healthy guests, and the online nodes as `cluster/node`. */
+  readonly up?: ReadonlySet<string>;
 }
 
 /**
@@ -228,7 +253,7 @@ interface FoldInput {
 export function reconcileAlerts(
   known: State['needs'],
   needs: readonly Alert[],
-  { now, repeatMs, unsettled }: FoldInput,
+  { now, repeatMs, unsettled, up = new Set() }: FoldInput,
 ): { readonly ledger: State['needs']; readonly notices: readonly Notice[] } {
   const ledger: State['needs'] = {};
   const notices: Notice[] = [];
@@ -252,7 +277,7 @@ export function reconcileAlerts(
       toldAt === null
         ? now - since >= delayMs
         : now - toldAt >= reminderInterval(toldAt - since, reminderMs, repeatMs);
-    const lasts = toldAt === null ? '' : `, for ${formatSince(since, now)}`;
+    const lasts = toldAt === null ? '' : ` (for ${formatSince(since, now)})`;
     if (due)
       addNotice(`${key} ${now}`, reminderMs === undefined ? 'urgent' : 'warning', {
         ...content,
@@ -261,15 +286,15 @@ export function reconcileAlerts(
       });
     ledger[key] = { since, toldAt: due ? now : toldAt, ...content };
   }
+  const open = needs.map(({ key }) => key);
   for (const [key, entry] of Object.entries(known)) {
-    const { since, toldAt, container, title } = entry;
+    const { toldAt, container, title } = entry;
     if (toldAt === null || Object.hasOwn(ledger, key)) continue;
     if (container !== null && unsettled.has(container)) {
       ledger[key] = entry;
       continue;
     }
-    const lasted = formatDuration(Math.max(now - since, 0));
-    addNotice(`${key} over ${now}`, 'info', { container, title: `Over after ${lasted}: ${title}`, text: '' });
+    addNotice(`${key} over ${now}`, 'info', { container, ...resolutionOf(key, title, { up, open }) });
   }
   return { ledger, notices };
 }

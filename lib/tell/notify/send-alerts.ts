@@ -46,6 +46,7 @@ export async function sendAlerts(
     now,
     repeatMs,
     unsettled: unsettledOf(result),
+    up: upOf(result),
   });
   notifier.add([...noticeOfGap(result.state.recentRuns), ...notices]);
   const needsNow = { ...others, ...ledger };
@@ -132,6 +133,16 @@ function unsettledOf({ decisions, state }: RunResult): Set<string> {
   );
 }
 
+/** The healthy guests, and the online nodes as `cluster/node`. */
+function upOf({ decisions, observation }: RunResult): Set<string> {
+  return new Set([
+    ...decisions.filter(({ verdict }) => verdict.kind === 'healthy').map(({ container }) => container),
+    ...Object.values(observation.clusters).flatMap(({ cluster, nodes }) =>
+      nodes.filter(({ online }) => online).map(({ name }) => `${cluster}/${name}`),
+    ),
+  ]);
+}
+
 /**
  * The parts of the alerts whose change requires a write. Texts contain ages that change every minute, so only those
  * that `status` shows are kept current.
@@ -141,7 +152,7 @@ function comparisonKey(needs: State['needs']): string {
     Object.entries(needs).map(([key, { since, toldAt, container, title, text, next, fingerprint }]) =>
       isShownInStatus(key)
         ? [key, since, toldAt, container, title, text, next, fingerprint]
-        : [key, since, toldAt],
+        : [key, since, toldAt, fingerprint],
     ),
   );
 }

@@ -1,9 +1,12 @@
 /** Merges messages about several guests into one line, however many failed with their node. Pure. */
 import { listed } from '../../util/text.ts';
 
+/** The start of a title with good news. */
+export const RESOLVED = 'Resolved: ';
+
 export interface GuestMessage {
   readonly container: string | null;
-  /** Starts with the guest's name: `web is down`, `web: failover started`. */
+  /** Starts with the guest's name, or with RESOLVED and the name: `web is down`, `web: failover started`. */
   readonly title: string;
   readonly text: string;
   /** The operator's next step. */
@@ -11,7 +14,7 @@ export interface GuestMessage {
 }
 
 export interface MessageGroup<T extends GuestMessage> {
-  /** The guests' names, `dns and web`; null if the message is not about a guest. */
+  /** The title up to the guests' names, `dns and web`; null if the message is not about a guest. */
   readonly subject: string | null;
   /** The rest of the title, in the singular. */
   readonly said: string;
@@ -23,7 +26,7 @@ export function groupMessages<T extends GuestMessage>(all: readonly T[]): Messag
   const groups = new Map<string, T[]>();
   for (const message of all) {
     const predicate = predicateOf(message);
-    const key = `${predicate === message.title ? '' : '-'}${predicate}`;
+    const key = `${predicate === message.title ? '' : `${prefixOf(message)}-`}${predicate}`;
     groups.set(key, [...(groups.get(key) ?? []), message]);
   }
   return [...groups.values()].flatMap((group) => {
@@ -31,7 +34,7 @@ export function groupMessages<T extends GuestMessage>(all: readonly T[]): Messag
     if (first === undefined) return [];
     const predicate = predicateOf(first);
     const names = [...new Set(group.map(({ container }) => container ?? ''))];
-    const subject = predicate === first.title ? null : listed(names);
+    const subject = predicate === first.title ? null : `${prefixOf(first)}${listed(names)}`;
     return [{ subject, said: names.length > 1 ? pluralize(predicate) : predicate, all: group }];
   });
 }
@@ -59,35 +62,44 @@ export function reasonsOf({ all, subject }: Group): string[] {
   for (const { text, container } of all)
     if (text !== '') reasons.set(text, [...(reasons.get(text) ?? []), container ?? '']);
   return [...reasons].map(([text, names]) =>
-    (reasons.size === 1 && areNamed) || names.some((name) => text.startsWith(`${name} `))
+    (reasons.size === 1 && areNamed) || names.some((name) => name === '' || text.startsWith(`${name} `))
       ? text
       : `${listed(names)}: ${text}`,
   );
 }
 
-const FAILOVER = '`proxwarden failover ';
-/** Placeholder for the guests' names in a shared command. */
-const NAMES = `${FAILOVER}…`;
-
-/** The next steps. `failover` takes several names, so the guests share one command. */
+/** The next steps. `failover` and `failback` take several names, so the guests share one command. */
 export function nextSteps(all: readonly GuestMessage[]): string[] {
   const names = new Map<string, Set<string>>();
   for (const { container, next } of all) {
     if (next === undefined) continue;
-    const own = `${FAILOVER}${container ?? ''}`;
-    const common = next.replaceAll(`${own}\``, `${NAMES}\``).replaceAll(`${own} `, `${NAMES} `);
+    const common = next.replaceAll(
+      /(`proxwarden fail(?:over|back) )([^ `]+)/g,
+      (whole, command: string, name: string) => (name === container ? `${command}…` : whole),
+    );
     names.set(common, (names.get(common) ?? new Set()).add(container ?? ''));
   }
-  return [...names].map(([next, those]) => next.replaceAll(NAMES, `${FAILOVER}${[...those].join(' ')}`));
+  return [...names].map(([next, those]) =>
+    next.replaceAll(
+      /(`proxwarden fail(?:over|back) )…/g,
+      (_, command: string) => `${command}${[...those].join(' ')}`,
+    ),
+  );
 }
 
-function predicateOf({ container, title }: GuestMessage): string {
-  const rest = container !== null && title.startsWith(container) ? title.slice(container.length) : '';
+function prefixOf({ title }: GuestMessage): string {
+  return title.startsWith(RESOLVED) ? RESOLVED : '';
+}
+
+function predicateOf(message: GuestMessage): string {
+  const { container, title } = message;
+  const start = `${prefixOf(message)}${container ?? ''}`;
+  const rest = container !== null && title.startsWith(start) ? title.slice(start.length) : '';
   return /^[ :]/.test(rest) ? rest : title;
 }
 
 function pluralize(predicate: string): string {
-  return predicate.replace(/^ (is|needs|has)\b/, (_, verb: string) =>
-    verb === 'is' ? ' are' : verb === 'has' ? ' have' : ' need',
+  return predicate.replace(/^ (is|has|needs|requires)\b/, (_, verb: string) =>
+    verb === 'is' ? ' are' : verb === 'has' ? ' have' : ` ${verb.slice(0, -1)}`,
   );
 }
