@@ -1,31 +1,31 @@
 # yaml-language-server: $schema=../schema.json
 #
 # The inventory of the simulated cluster: three nodes, four containers, a virtual machine, one NAS for the backups.
-# Start the cluster with `proxwarden lab up`, then use this folder with `--inventory`. It is a real
-# inventory: yours looks the same, with your own addresses. A change to it is made by pull request.
+# Start the cluster with `proxwarden lab up`, then pass this directory to `--inventory`.
+# A production inventory looks the same, with your own addresses. Keep it in git and review changes in pull requests.
 
-# One file describes one cluster (or one node that isn't in a cluster).
+# One file describes one cluster or stand-alone node.
 cluster: home
 
-# How the Proxmox VE API is reached. Name several nodes: when one is dead, the next one is asked.
+# Access to the Proxmox VE API. List all nodes: if one does not respond, the next one is used.
 api:
   endpoints:
     - https://127.0.0.1:18006
     - https://127.0.0.1:18016
     - https://127.0.0.1:18026
-  # Where the API token is to be found, never the token itself: env:NAME or file:PATH (one line, USER@REALM!NAME=SECRET).
+  # A reference to the API token, never the token itself: env:NAME or file:PATH (one line, USER@REALM!NAME=SECRET).
   token: file:.lab/token
-  # The certificate that signed those of the nodes. Also possible: { fingerprint: "AB:CD:…" }.
+  # The CA that signed the nodes' certificates. Alternative: { fingerprint: "AB:CD:…" }.
   tls: { ca: .lab/ca.pem }
 
-# Things that answer as long as the network of the machine that runs ProxWarden works: a gateway, a NAS, a backup
-# server. When fewer than half of them answer, the trouble is on our side, and nothing is done.
+# Canaries test the ProxWarden host's own network. Use devices that always respond, such as a gateway or a NAS.
+# If fewer than half of them respond, ProxWarden assumes a local network problem and takes no action.
 canaries:
   - tcp:127.0.0.1:18049 # the NAS
   - tcp:127.0.0.1:18071 # the smart plugs
 
-# How a node is made provably off before its guests are started elsewhere. Here: a smart plug per node, which
-# is switched by `off` and then read back by `status`; it is off when the answer's field `ison` is false.
+# Fencing powers a node off before its guests start elsewhere. Here each node has a smart plug.
+# `off` switches the plug, and `status` verifies it: the node is off when the response's `ison` field is false.
 nodes:
   pve1:
     fence:
@@ -33,7 +33,7 @@ nodes:
           off: { url: 'http://127.0.0.1:18071/plug/pve1/relay?turn=off' }
           on: { url: 'http://127.0.0.1:18071/plug/pve1/relay?turn=on' }
           status: { url: 'http://127.0.0.1:18071/plug/pve1/relay', field: ison, off: false }
-      - manual # your own word counts, too: `proxwarden fence confirm pve1`, while it is silent
+      - manual # or confirm that the node is off with `proxwarden fence confirm pve1`
   pve2:
     fence:
       - http:
@@ -49,40 +49,40 @@ nodes:
           status: { url: 'http://127.0.0.1:18071/plug/pve3/relay', field: ison, off: false }
       - manual
 
-# What holds for every guest below, unless it says otherwise itself.
+# Settings that every guest inherits and can override.
 defaults:
-  interval: 10s # how often `check-and-failover` looks at everything; `init` writes the same
-  failureThreshold: 3 # so many runs in a row must fail before anything is done
-  recoveryThreshold: 2 # and so many must succeed before it counts as healthy again
-  serviceGrace: 0s # how long a service that fails may still come back by itself; 2m is usual
-  nodeGrace: 0s # the same for a node that has fallen silent; 2m is usual
+  interval: 10s # how often `check-and-failover` polls; `init` uses the same value
+  failureThreshold: 3 # consecutive failed polls before ProxWarden acts
+  recoveryThreshold: 2 # consecutive successful polls before a guest counts as recovered
+  serviceGrace: 0s # time for a failed service to recover on its own; typically 2m
+  nodeGrace: 0s # time for an unresponsive node to recover; typically 2m
   backup:
     storage: nas
-    maxAge: 24h # the most data, in time, that may be lost without a person's consent
-    beforeFailover: when-source-alive # a service that fails on a living node is backed up afresh and moved with that
+    maxAge: 24h # maximum data loss (RPO) without your confirmation
+    beforeFailover: when-source-alive # if the node is online, create a fresh backup and restore that
   failover:
-    auto: true # false: only observe and tell
-    proof: stopped # what is needed before a copy is started: the original is proven stopped, or its node off
-    cooldown: 10s # after a failover, the same guest isn't moved again for so long; 1h is usual
-    maxPerDay: 50 # so often may it be moved by itself; 2 are usual, then a person has to look
-    restoreStorage: local # where the copy's disk goes
+    auto: true # false: only alert, and you confirm each failover
+    proof: stopped # start a copy only if the original is proven stopped or its node is fenced
+    cooldown: 10s # minimum time between failovers of one guest; typically 1h
+    maxPerDay: 50 # automatic failovers per guest and day; typically 2
+    restoreStorage: local # storage for the copy's disks
 
-# Brakes for a bad day; 6 an hour are usual.
+# Limits on automatic failovers; typically 6 per hour.
 limits: { failoversPerRun: 3, failoversPerHour: 30 }
 
 containers:
-  # The name server. First in line when several guests have to be moved.
+  # The name server. It goes first when several guests fail over.
   dns:
     vmid: 101
     priority: 1
-    nodes: [pve2, pve3] # where it may go, in this order
+    nodes: [pve2, pve3] # target nodes, in order of preference
     checks: # all of them must pass
       - tcp: 127.0.0.1:18053
       - dns: { server: '127.0.0.1:18053', name: example.org, type: A }
     hooks:
-      after: [hooks/log-failover.sh] # run when the copy answers; this one writes a line to .lab/hooks.log
+      after: [hooks/log-failover.sh] # runs after the failover, and appends a line to .lab/hooks.log
 
-  # The database: a port that accepts connections. Give such checks some time.
+  # The database. The check only opens a connection, with a longer timeout and more attempts.
   db:
     vmid: 103
     priority: 2
@@ -92,7 +92,7 @@ containers:
         timeout: 5s
         attempts: 3
 
-  # A web site: status and content.
+  # A website. The check tests the status code and the content.
   web:
     vmid: 102
     priority: 3
@@ -100,17 +100,17 @@ containers:
     checks:
       - http: { url: 'http://127.0.0.1:18080/', status: 200-399, body: web }
 
-  # Only watched: its state is shown and told, but it is never touched. A good way to begin.
+  # Monitored only: ProxWarden reports its health but never changes it. Use this mode to get started.
   wiki:
     vmid: 104
-    mode: observe # protect is the default, off ignores it
+    mode: observe # the default is protect; off ignores the guest
     nodes: [pve1]
     checks:
       - http: http://127.0.0.1:18081/
 
-# Containers and virtual machines can both stand under `guests`, which means the same as `containers`.
+# Containers and VMs can both be listed under `guests` or its alias `containers`.
 guests:
-  # Home Assistant in a virtual machine: it comes back as a container does.
+  # Home Assistant in a VM. A VM takes the same settings as a container.
   homeassistant:
     vmid: 105
     priority: 4

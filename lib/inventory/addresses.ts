@@ -64,7 +64,7 @@ export function parseHttpUrl(text: string): { url: URL } | { message: string; fi
     return { message: 'is not an http(s) URL', fix };
   const url = new URL(text);
   if (url.username !== '' || url.password !== '') {
-    return { message: 'has credentials in the URL', fix: 'remove everything before the @' };
+    return { message: 'contains credentials', fix: 'remove user:password@ from the URL' };
   }
   if (parseHost(hostIn(url)) === undefined) return { message: 'is not an http(s) URL', fix };
   url.hash = '';

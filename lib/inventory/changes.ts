@@ -31,8 +31,8 @@ export interface InventoryVersion {
 const PROTECTION_LEVELS = [
   'not in the inventory',
   'off',
-  'watched only',
-  'protected by hand',
+  'monitored only',
+  'protected manually',
   'protected automatically',
 ];
 
@@ -57,7 +57,7 @@ export function protectionChanges(before: InventoryVersion, after: InventoryVers
     const kind = to < from ? 'loses' : to > from ? 'gains' : 'changes';
     const text =
       from === to
-        ? `stays ${PROTECTION_LEVELS[to]}, with other settings`
+        ? `stays ${PROTECTION_LEVELS[to]}, with changed settings`
         : old === undefined
           ? `new, will be ${PROTECTION_LEVELS[to]}`
           : `was ${PROTECTION_LEVELS[from]}, ${now === undefined ? 'is removed from the inventory' : `will be ${PROTECTION_LEVELS[to]}`}`;
@@ -76,7 +76,7 @@ export function protectionChanges(before: InventoryVersion, after: InventoryVers
 
 /** Names the protection that a guest loses with the change. */
 function risksOf(old: ProtectedGuest | undefined, now: ProtectedGuest | undefined): string[] {
-  if (now === undefined) return old === undefined ? [] : ['nothing looks after it any more'];
+  if (now === undefined) return old === undefined ? [] : ['the guest is no longer monitored or protected'];
   const risks: string[] = [];
   const addIfNew = (is: boolean, was: boolean | undefined, why: string): void => {
     if (is && was !== true) risks.push(why);
@@ -85,32 +85,32 @@ function risksOf(old: ProtectedGuest | undefined, now: ProtectedGuest | undefine
   addIfNew(
     failover.proof === 'offline-accepted',
     old && old.failover.proof === 'offline-accepted',
-    'proof: offline-accepted: a node that is only cut off may go on running it beside its copy',
+    'proof: offline-accepted risks split-brain, because an unreachable node may still run the original',
   );
   addIfNew(
     failover.returnRisk === 'accepted',
     old && old.failover.returnRisk === 'accepted',
-    'returnRisk: accepted: the original may start beside its copy when its node returns',
+    'returnRisk: accepted risks split-brain, because the original may start when its node recovers',
   );
   addIfNew(
     failover.unseenRisk === 'accepted',
     old && old.failover.unseenRisk === 'accepted',
-    'unseenRisk: accepted: a later copy in a cluster that is out of sight is not looked for',
+    'unseenRisk: accepted ignores a newer copy in an unreachable cluster',
   );
   addIfNew(
     failover.acceptLoss.length > (old?.failover.acceptLoss.length ?? 0),
     false,
-    `acceptLoss: ${failover.acceptLoss.join(', ')}: data that no backup holds`,
+    `acceptLoss allows a copy without ${failover.acceptLoss.join(', ')}, which no backup contains`,
   );
   addIfNew(
     now.backup.maxAgeMs > (old?.backup.maxAgeMs ?? Number.POSITIVE_INFINITY),
     false,
-    `backup.maxAge: more data may be lost than before (${formatDuration(now.backup.maxAgeMs)})`,
+    `backup.maxAge allows more data loss than before (${formatDuration(now.backup.maxAgeMs)})`,
   );
   addIfNew(
     now.vmid !== (old?.vmid ?? now.vmid),
     false,
-    'another vmid: another guest of the cluster is meant',
+    'the vmid changed, so the entry refers to a different guest',
   );
   return risks;
 }
@@ -122,7 +122,7 @@ function globalChanges(before: InventoryVersion, after: InventoryVersion): Inven
   const add = (subject: string, old: unknown, now: unknown, risks: readonly string[] = []): void => {
     const details = differences(old, now);
     if (details.length === 0) return;
-    const text = old === undefined ? 'is new' : now === undefined ? 'is gone' : 'is changed';
+    const text = old === undefined ? 'is new' : now === undefined ? 'is removed' : 'is changed';
     changes.push({
       kind: 'everything',
       subject,
@@ -137,7 +137,7 @@ function globalChanges(before: InventoryVersion, after: InventoryVersion): Inven
     add(`cluster ${name}`, withoutLocations(old, before), withoutLocations(now, after), [
       ...(hosts.length === 0 ? [] : [`the token will be sent to ${hosts.join(', ')}`]),
       ...(now?.tls.kind === 'insecure' && old?.tls.kind !== 'insecure'
-        ? ['tls.insecure: whoever is in between can take the token']
+        ? ['tls.insecure lets a man in the middle read the token']
         : []),
     ]);
   }
@@ -148,8 +148,11 @@ function globalChanges(before: InventoryVersion, after: InventoryVersion): Inven
   for (const path of new Set([...Object.keys(before.programs), ...Object.keys(after.programs)])) {
     const [old, now] = [getOwn(before.programs, path), getOwn(after.programs, path)];
     if (old === now) continue;
-    const text = old === undefined ? 'is new' : now === undefined ? 'is gone' : 'has another content';
-    const risks = now === undefined ? [] : ['it will run on the runner, with its rights: read it'];
+    const text = old === undefined ? 'is new' : now === undefined ? 'is removed' : 'is changed';
+    const risks =
+      now === undefined
+        ? []
+        : ['the program will run on the ProxWarden host with ProxWarden’s privileges; review it'];
     changes.push({ kind: 'everything', subject: `program ${path}`, text, details: [], risks });
   }
   return changes;

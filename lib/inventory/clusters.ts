@@ -43,7 +43,7 @@ export function resolveClusters(parts: readonly ParsedFile[], context: ResolveCo
         report.add(
           part,
           [key],
-          `belongs to the file that defines api of ${name}`,
+          `belongs in the file that defines api for cluster ${name}`,
           `move it to ${main.file}`,
           true,
         );
@@ -64,7 +64,7 @@ function findMainFiles(parts: readonly ParsedFile[], report: ProblemCollector): 
       report.add(
         part,
         ['api'],
-        `of ${name} is already defined in ${sourceLocation(first, ['api'])}`,
+        `is already defined for cluster ${name} in ${sourceLocation(first, ['api'])}`,
         'keep one of them',
         true,
       );
@@ -84,7 +84,11 @@ function reportNoCluster(part: ParsedFile, report: ProblemCollector): void {
     'containers',
   ].filter((key) => part.data[key] !== undefined);
   if (clusterKeys.length > 0)
-    report.missing(part, ['cluster'], `add cluster: NAME (there are ${clusterKeys.join(', ')} in this file)`);
+    report.missing(
+      part,
+      ['cluster'],
+      `add cluster: NAME (required by ${clusterKeys.join(', ')} in this file)`,
+    );
 }
 
 function reportNoApi(
@@ -98,10 +102,10 @@ function reportNoApi(
   context.report.add(
     part,
     ['cluster'],
-    `no file defines api for the cluster ${name}`,
+    `no file defines api for cluster ${name}`,
     suggestion === undefined
-      ? 'add api: with endpoints and token (or user and password) to one of its files'
-      : `did you mean ${suggestion}? else add api:`,
+      ? 'add api with endpoints and token (or user and password) to one of the cluster’s files'
+      : `did you mean ${suggestion}? otherwise add api`,
   );
 }
 
@@ -118,7 +122,7 @@ function resolveCluster(
     const path = ['api', 'endpoints', index];
     const first = endpoints.get(endpoint);
     if (first === undefined) endpoints.set(endpoint, sourceLocation(part, path));
-    else report.add(part, path, `is already given in ${first}`, 'give each endpoint once');
+    else report.add(part, path, `is already listed in ${first}`, 'list each endpoint once');
   }
   const needingShell: YamlPath[] = [
     ...(lowerVotes === 'after-fence' ? [['lowerVotes']] : []),
@@ -133,7 +137,7 @@ function resolveCluster(
         part,
         path,
         `needs a root shell on the nodes of ${name}`,
-        'add shell: { ssh: { … } } (or shell: local) beside api',
+        'add shell: { ssh: { … } } (or shell: local) next to api',
       );
   const credentials = resolveCredentials(part, context);
   if (credentials === undefined) return undefined;
@@ -177,7 +181,13 @@ function resolveCredentials(part: ParsedFile, context: ResolveContext): Credenti
       ...(password === undefined ? [] : ['password']),
     ];
     if (second !== undefined)
-      report.add(part, at(second), 'stands beside api.token', 'keep the token, or user and password', true);
+      report.add(
+        part,
+        at(second),
+        'cannot be combined with api.token',
+        'keep either token, or user and password',
+        true,
+      );
     return { kind: 'token', token: resolveSecret(token, part, at('token'), context) };
   }
   if (user !== undefined && password !== undefined)
@@ -205,8 +215,8 @@ function resolveCanaries(
       context.report.add(
         part,
         ['canaries', index, kind],
-        `is no canary: ${kind === 'agent' ? 'a guest agent' : 'a guest that runs'} says nothing of the network`,
-        'name an address that always answers, for example tcp:10.0.0.1:53',
+        `cannot be a canary, because ${kind === 'agent' ? 'a guest agent' : 'a guest’s status'} does not test the network`,
+        'use an address that always responds, for example tcp:10.0.0.1:53',
       );
   return resolvePrograms(canaries, part, ['canaries'], context);
 }

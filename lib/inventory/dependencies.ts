@@ -25,8 +25,8 @@ export function checkDependencies(parts: readonly ParsedFile[], context: Resolve
       context.report.add(
         part,
         [...entryPath(part, name), 'needs', index],
-        `nothing in the inventory is called ${other}`,
-        suggestion === undefined ? 'name entries of the inventory' : `did you mean ${suggestion}?`,
+        `the inventory has no guest named ${other}`,
+        suggestion === undefined ? 'use the name of a guest in the inventory' : `did you mean ${suggestion}?`,
       );
     }
   const seen = new Set<string>();
@@ -37,11 +37,9 @@ export function checkDependencies(parts: readonly ParsedFile[], context: Resolve
         part,
         [...entryPath(part, circle.at(-1) ?? name), 'needs', index],
         circle.length === 1
-          ? 'is the guest itself'
-          : `goes in a circle: ${[...circle, other].join(' needs ')}`,
-        circle.length === 1
-          ? `take ${needs[index] ?? ''} out`
-          : 'take one of them out, so that another can start first',
+          ? 'refers to the guest itself'
+          : `is a circular dependency (${[...circle, other].join(' needs ')})`,
+        circle.length === 1 ? `remove ${needs[index] ?? ''}` : 'remove one of these dependencies',
       );
     }
 }

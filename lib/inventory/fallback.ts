@@ -63,30 +63,28 @@ export function buildFallbackInventory({ folder, before, env, placesOf }: Fallba
   const whySuspended = (guest: ProtectedGuest): string | null => {
     const { name, cluster, nodes } = guest;
     if (!currentIndex.hasEntry(name))
-      return `its entry may be in ${unread.join(' or ')}, which can't be read`;
+      return `its entry may be in ${unread.join(' or ')}, which cannot be read`;
     if (currentIndex.entry(name) === null || currentIndex.entry(name) !== previousIndex.entry(name))
       return 'its entry, or a default that it uses, has changed since the inventory was last valid';
     // A newer version may reject an entry that used to be valid, and would have dropped it.
-    if (old.problems.length > 0) return "this version can't use the last valid inventory as it was";
+    if (old.problems.length > 0) return 'this version of ProxWarden rejects part of the last valid inventory';
     const clusters = [...new Set([cluster, ...nodes.map((target) => target.cluster)])];
     const changed = clusters.find(
       (candidate) => currentIndex.cluster(candidate) !== previousIndex.cluster(candidate),
     );
-    if (changed !== undefined) return `cluster ${changed} is not described as it was`;
+    if (changed !== undefined) return `the settings of cluster ${changed} have changed`;
     const places =
       placesOf(name) ??
       Object.keys(old.inventory.clusters[cluster]?.nodes ?? {}).map((node) => ({ cluster, node }));
     const fence = places.find(
       ({ cluster: at, node }) => currentIndex.node(at, node) !== previousIndex.node(at, node),
     );
-    if (fence !== undefined) return `the fence of node ${fence.node} is not as it was`;
+    if (fence !== undefined) return `the fence settings of node ${fence.node} have changed`;
     const canaries = clusters.flatMap((clusterName) =>
       execPaths(old.inventory.clusters[clusterName]?.canaries ?? []),
     );
     const program = [...guestPrograms(guest), ...canaries].find((path) => !isSame(path));
-    return program === undefined
-      ? null
-      : `${programName(program, folder.root)} is not the program that it was`;
+    return program === undefined ? null : `${programName(program, folder.root)} has changed`;
   };
 
   const held: Record<string, string> = {};
@@ -109,7 +107,7 @@ export function buildFallbackInventory({ folder, before, env, placesOf }: Fallba
     const isNew = !Object.hasOwn(old.inventory.guests, fresh.name) && hasNoProblems(fresh.name);
     if (!isNew || !Object.hasOwn(old.inventory.clusters, fresh.cluster)) continue;
     if (Object.values(guests).some((guest) => mayClash(guest, fresh))) continue;
-    if (fresh.mode !== 'off') held[fresh.name] = 'it is new';
+    if (fresh.mode !== 'off') held[fresh.name] = 'its entry is new';
     guests[fresh.name] = { ...fresh, cleanupMs: null, drill: null };
   }
   return {

@@ -41,7 +41,7 @@ export function readInventoryDirectory(dir: string): InventoryDirectory {
   let names: string[];
   try {
     if (!statSync(dir).isDirectory())
-      return fail('is not a folder', 'give the folder that holds the inventory');
+      return fail('is not a directory', 'specify the directory that contains the inventory files');
     root = realpathSync(dir);
     names = readdirSync(dir).filter(isInventoryFile).toSorted();
   } catch (error) {
@@ -49,20 +49,20 @@ export function readInventoryDirectory(dir: string): InventoryDirectory {
     return missing
       ? {
           ...fail(
-            'the inventory folder does not exist',
-            'name it with --inventory DIR or PROXWARDEN_INVENTORY; `proxwarden init` writes a new one',
+            'the inventory directory does not exist',
+            'specify it with --inventory DIR or PROXWARDEN_INVENTORY, or run `proxwarden init` to create one',
           ),
           withdrawn: true,
         }
-      : fail(`the inventory folder can't be read (${errorCode(error)})`, 'check its permissions');
+      : fail(`the inventory directory cannot be read (${errorCode(error)})`, 'check its permissions');
   }
   if (names.length === 0)
     return {
-      ...fail('the inventory folder holds no *.yaml file', '`proxwarden init` writes one'),
+      ...fail('the inventory directory contains no *.yaml file', 'run `proxwarden init` to create one'),
       withdrawn: true,
     };
   if (names.length > MAX_FILES) {
-    return fail(`holds ${names.length} inventory files`, `at most ${MAX_FILES} are read: join some`);
+    return fail(`contains ${names.length} inventory files`, `merge them into at most ${MAX_FILES} files`);
   }
   let remainingBytes = MAX_TOTAL_BYTES;
   for (const name of names) {
@@ -74,7 +74,7 @@ export function readInventoryDirectory(dir: string): InventoryDirectory {
     }
     remainingBytes -= Buffer.byteLength(read);
     if (remainingBytes < 0) {
-      add(dir, 'holds more than 4 MiB of inventory files', 'split it into several inventories');
+      add(dir, 'contains more than 4 MiB of inventory files', 'split it into several inventories');
       return { root, sources: [], problems };
     }
     sources.push({ file: printable(file), text: read });
@@ -128,13 +128,13 @@ function readSmallFile(path: string): string | { message: string; fix: string } 
         fix: 'save it as UTF-8',
       };
     if (error instanceof NotAFileError)
-      return { message: 'is not a regular file', fix: 'remove it or give it another ending' };
+      return { message: 'is not a regular file', fix: 'remove it or change its extension' };
     if (errorCode(error) === 'ELOOP') {
-      return { message: 'is a symbolic link', fix: 'put the file itself into the inventory folder' };
+      return { message: 'is a symbolic link', fix: 'replace the link with the file itself' };
     }
     return {
-      message: `can't be read (${errorCode(error)})`,
-      fix: 'check that it exists and its permissions',
+      message: `cannot be read (${errorCode(error)})`,
+      fix: 'check that the file exists and is readable',
     };
   }
 }

@@ -46,12 +46,12 @@ async function withGitVersion<T>(
     const { stdout, failure } = await run(...line);
     if (failure === null) return stdout;
     const why = failure.replace(/^fatal: /, '');
-    throw new InputError(`${plainText(ref)} is neither a folder nor a version of ${dir}: ${why}`, {
-      hint: `name a folder, or a branch, tag or commit: ${flag} origin/main`,
+    throw new InputError(`${plainText(ref)} is neither a directory nor a git revision of ${dir}: ${why}`, {
+      hint: `specify a directory, branch, tag or commit, for example ${flag} origin/main`,
     });
   };
   // git would parse it as a flag.
-  if (ref.startsWith('-')) throw new InputError(`${flag} ${plainText(ref)} is no version in git`);
+  if (ref.startsWith('-')) throw new InputError(`${flag} ${plainText(ref)} is not a git revision`);
   const [root = '', tree = ''] = (await $`git -C ${dir} rev-parse --show-toplevel ${ref}:./`).split('\n');
   const temporary = mkdtempSync(join(tmpdir(), 'proxwarden-version-'));
   try {

@@ -21,7 +21,7 @@ export function resolveLimits(parts: readonly ParsedFile[], context: ResolveCont
         part,
         ['limits', key],
         `differs from ${other}`,
-        'limits hold for all clusters: keep one of them',
+        'keep one value, because limits apply to all clusters',
       );
     }
     return first?.input.limits?.[key] ?? fallback;
@@ -89,7 +89,7 @@ export class HookLists {
         part,
         path,
         `differs from ${other}`,
-        'these hooks hold for all clusters: keep one list',
+        'keep one list, because top-level hooks apply to all clusters',
       );
     }
     return this.resolve(first.part, path, first.given);

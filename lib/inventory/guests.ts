@@ -72,8 +72,8 @@ function resolveOtherClusters(
           context.report.add(
             part,
             [...path, section, key, other],
-            `the cluster ${other} is not in the inventory`,
-            `known here: ${[...clusters.mainFiles.keys()].toSorted().join(', ')}`,
+            `cluster ${other} is not in the inventory`,
+            `use one of ${[...clusters.mainFiles.keys()].toSorted().join(', ')}`,
           );
   if (failover.restoreVia === 'shell')
     for (const other of others) requireShell(other, layers, 'restoreVia', shared);
@@ -119,7 +119,7 @@ function resolveGuest(
       shared.context.report.missing(
         part,
         [...entryPath(part, name), section, key],
-        `add ${section}: { ${key}: NAME } to its entry or to defaults`,
+        `add ${section}: { ${key}: NAME } to the guest or to defaults`,
         elsewhere,
       );
     }
@@ -236,7 +236,7 @@ function requireShell(
     from.part,
     [...from.path, 'failover', key],
     `needs a root shell on the nodes of ${cluster}`,
-    `add shell: { ssh: { … } } (or shell: local) beside api in ${main.file}`,
+    `add shell: { ssh: { … } } (or shell: local) next to api in ${main.file}`,
   );
 }
 
@@ -265,7 +265,7 @@ function resolveChecks(
     shared.context.report.missing(
       part,
       path,
-      'add at least one check, for example - tcp: 10.0.0.53:53, or - runs: true where nothing can be asked',
+      'add at least one check, for example - tcp: 10.0.0.53:53, or - runs: true for a VM without a reachable service',
     );
   }
   return resolvePrograms(given, part, path, shared.context).map((check) =>

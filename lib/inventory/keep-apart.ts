@@ -21,8 +21,8 @@ export function resolveKeepApart(
         context.report.add(
           part,
           path,
-          `is already given in ${sourceLocation(other, path)}`,
-          'one list per group',
+          `is already defined in ${sourceLocation(other, path)}`,
+          'define each group once',
           true,
         );
         continue;
@@ -35,8 +35,10 @@ export function resolveKeepApart(
         context.report.add(
           part,
           [...path, index],
-          `nothing in the inventory is called ${name}`,
-          suggestion === undefined ? 'name entries of the inventory' : `did you mean ${suggestion}?`,
+          `the inventory has no guest named ${name}`,
+          suggestion === undefined
+            ? 'use the name of a guest in the inventory'
+            : `did you mean ${suggestion}?`,
         );
       }
     }

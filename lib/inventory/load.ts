@@ -131,7 +131,7 @@ function warnAboutFences(
     if (guest.mode !== 'protect' || guest.failover.proof !== 'fenced') continue;
     if (nodes.some((node) => node.fence.length > 0)) continue;
     report.warn(
-      `${guest.name}: proof is fenced, but no node of ${guest.cluster} has a fence, so it is never failed over from a dead node`,
+      `${guest.name}: cannot be failed over from a failed node, because failover.proof is fenced and no node of ${guest.cluster} has a fence`,
     );
   }
 }

@@ -110,7 +110,7 @@ export function resolveTls(
 ): Tls {
   if (tls.kind === 'insecure') {
     context.report.warn(
-      `${what}: its certificate is not checked (tls.insecure), so anyone in between can take the secret; use tls.fingerprint`,
+      `${what}: the certificate is not verified (tls.insecure), so a man in the middle can read the secret; set tls.fingerprint instead`,
     );
   }
   if (tls.kind !== 'ca' || isAbsolute(tls.path)) return tls;

@@ -24,7 +24,7 @@ export function nodeTypoWarnings(
     return suggestion === undefined
       ? []
       : [
-          `${file}:${line}: ${name} may go to ${node}, which no other line names: did you mean ${suggestion}? (if there is such a node, list it under nodes)`,
+          `${file}:${line}: target node ${node} of ${name} appears nowhere else; did you mean ${suggestion}? (if ${node} exists, list it under the top-level nodes)`,
         ];
   });
 }

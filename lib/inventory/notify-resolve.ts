@@ -21,8 +21,8 @@ export function resolveNotify(parts: readonly ParsedFile[], context: ResolveCont
         context.report.add(
           part,
           path,
-          `is called ${target.name}, as the one in ${first} is`,
-          'give one of them another name:',
+          `has the same name (${target.name}) as the target in ${first}`,
+          'set a different name on one of them',
         );
       to.push({ ...target, ...link, via: resolveVia(target.via, part, path, context) });
     }
@@ -43,7 +43,7 @@ function sharedSetting<Key extends 'repeat' | 'statusPage'>(
       part,
       path,
       `differs from ${sourceLocation(first, path)}`,
-      'it holds for all clusters: keep one',
+      'keep one, because the setting applies to all clusters',
     );
   }
   return first?.input.notify?.[key];
@@ -59,7 +59,7 @@ function resolveVia(
     resolveSecret(ref, part, [...path, via.kind, ...below], context);
   const url = (ref: UrlRef): UrlRef => (ref.kind === 'url' ? ref : secret(ref, 'url'));
   const server = (given: { readonly tls?: Tls | undefined }): { readonly tls?: Tls } =>
-    resolveServerTls(`the server of ${via.kind} in notify`, given.tls, part, [...path, via.kind], context);
+    resolveServerTls(`the ${via.kind} notification target`, given.tls, part, [...path, via.kind], context);
   switch (via.kind) {
     case 'email':
       return {
@@ -113,12 +113,12 @@ export function resolveHeartbeat(
     context.report.add(
       second,
       ['heartbeat'],
-      `is given in ${sourceLocation(first, ['heartbeat'])} already`,
-      'it holds for all clusters: keep one',
+      `is already defined in ${sourceLocation(first, ['heartbeat'])}`,
+      'keep one, because the setting applies to all clusters',
     );
   return {
     ...(url.kind === 'url' ? url : resolveSecret(url, first, ['heartbeat', 'url'], context)),
-    ...resolveServerTls('the server of heartbeat', tls, first, ['heartbeat'], context),
+    ...resolveServerTls('the heartbeat server', tls, first, ['heartbeat'], context),
   };
 }
 

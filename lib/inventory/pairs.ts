@@ -21,18 +21,18 @@ export function withPairs(
         report.add(part, ['pair', 'nodes', index], message, fix);
         return [];
       };
-      if (claimed.has(name)) return refuse(`${name} is already in a pair`, 'name each node once');
+      if (claimed.has(name)) return refuse(`${name} is already in a pair`, 'list each node once');
       claimed.add(name);
       const cluster = byName[name];
       // A cluster whose file is invalid is reported separately.
       if (cluster === undefined && (incomplete || clusters.mainFiles.has(name))) return [];
       if (cluster === undefined)
-        return refuse(`no file defines the cluster ${name}`, 'use the name under cluster: in its file');
+        return refuse(`no file defines cluster ${name}`, 'use the value of cluster in the node’s file');
       const node = onlyFencedNode(cluster);
       return node === null
         ? refuse(
             `${name} must have exactly one node, with a fence that switches its power`,
-            `add its plug under nodes: in ${cluster.file}`,
+            `add its plug under nodes in ${cluster.file}`,
           )
         : [{ cluster: name, node }];
     });

@@ -40,8 +40,8 @@ export function parseInventoryFile(
     const found = schemaFindings(parsed.error.issues, rest, MAX_FINDINGS + 1);
     if (round === 0) findings = found.slice(0, MAX_FINDINGS);
     if (found.length > MAX_FINDINGS) {
-      const fix = `mend the first ${MAX_FINDINGS}; the rest was not looked at`;
-      findings.push({ path: [], message: 'holds too many problems', fix, isKey: false });
+      const fix = `fix the first ${MAX_FINDINGS}, then validate again`;
+      findings.push({ path: [], message: 'has too many problems to list', fix, isKey: false });
       break;
     }
     const removed: YamlPath[] = [];

@@ -56,8 +56,8 @@ function findProgram(root: string, allowed: readonly string[], written: string):
   if (isAbsolute(written)) {
     if (!allowed.includes(normalize(written))) {
       return {
-        message: 'is outside of the inventory folder',
-        fix: "put it into the inventory folder, or allow it on the runner: PROXWARDEN_ALLOWED_HOOKS (paths separated by ':')",
+        message: 'is outside the inventory directory',
+        fix: "move it into the inventory directory, or add it to PROXWARDEN_ALLOWED_HOOKS on the ProxWarden host (paths separated by ':')",
       };
     }
     return checkExecutable(normalize(written));
@@ -78,17 +78,17 @@ export function whyUnsafeToRun(
   try {
     const real = realpathSync(path);
     if (real !== path && !allowedPrograms(env).includes(path))
-      return `not run: since the inventory was read it has become a link to ${printable(real)}`;
+      return `not run, because it became a link to ${printable(real)} after the inventory was read`;
     for (const each of [real, dirname(real)]) {
       const { mode } = statSync(each);
       // In a directory with the sticky bit, users can't replace each other's files.
       if ((mode & 0o002) !== 0 && (each === real || (mode & 0o1000) === 0))
-        return `not run: every user of this machine can change ${each === real ? 'it' : `the files of ${printable(each)}`}; chmod o-w ${printable(each)}`;
+        return `not run, because ${each === real ? 'it' : `its directory ${printable(each)}`} is world-writable; run \`chmod o-w ${printable(each)}\``;
     }
     return null;
   } catch (error) {
     if (['ENOENT', 'ENOTDIR'].includes(errorCode(error))) return null;
-    return `not run: it can't be looked at (${errorCode(error)})`;
+    return `not run, because it cannot be accessed (${errorCode(error)})`;
   }
 }
 
@@ -99,8 +99,8 @@ function findInside(root: string, written: string): LookupResult {
     path = realpathSync(join(root, written));
   } catch (error) {
     return errorCode(error) === 'ENOENT' || errorCode(error) === 'ENOTDIR'
-      ? { message: 'does not exist', fix: 'paths are relative to the inventory folder' }
-      : { message: `can't be reached (${errorCode(error)})`, fix: 'check the path and its permissions' };
+      ? { message: 'does not exist', fix: 'use a path relative to the inventory directory' }
+      : { message: `cannot be accessed (${errorCode(error)})`, fix: 'check the path and its permissions' };
   }
   const relativePath = relative(root, path);
   if (
@@ -110,8 +110,8 @@ function findInside(root: string, written: string): LookupResult {
     isAbsolute(relativePath)
   ) {
     return {
-      message: 'is outside of the inventory folder',
-      fix: 'put the file itself into the inventory folder',
+      message: 'is outside the inventory directory',
+      fix: 'move the file itself into the inventory directory',
     };
   }
   return { path };
@@ -125,19 +125,19 @@ export function resolveInside(root: string, written: string): LookupResult {
   const path = join(root, written);
   const relativePath = relative(root, path);
   if (relativePath === '..' || relativePath.startsWith(`..${sep}`) || isAbsolute(relativePath))
-    return { message: 'is outside of the inventory folder', fix: 'name it by its absolute path' };
+    return { message: 'is outside the inventory directory', fix: 'use its absolute path' };
   return existsSync(path) ? findInside(root, written) : { path };
 }
 
 function checkExecutable(path: string): LookupResult {
   try {
     const status = statSync(path);
-    if (!status.isFile()) return { message: 'is not a regular file', fix: 'name an executable file' };
+    if (!status.isFile()) return { message: 'is not a regular file', fix: 'specify an executable file' };
     // access(2) is not used: root may execute any file with an x bit, but the result should be the same for every user.
     if ((status.mode & 0o111) === 0)
-      return { message: 'is not executable', fix: 'chmod +x it (git keeps that)' };
+      return { message: 'is not executable', fix: 'run `chmod +x` on the file (git tracks the mode)' };
     return { path };
   } catch (error) {
-    return { message: `can't be reached (${errorCode(error)})`, fix: 'check that it exists on this runner' };
+    return { message: `cannot be accessed (${errorCode(error)})`, fix: 'check that it exists on this host' };
   }
 }

@@ -20,11 +20,11 @@ export interface SchemaFinding {
 /** The largest number of keys in a mapping for which a similar key is searched, since that takes time. */
 const MAX_KEYS = 2000;
 
-const TOP_LEVEL_HINT = 'write it at the top level of a file';
+const TOP_LEVEL_HINT = 'move it to the top level of the file';
 /** Keys that users often write in the wrong place. */
 const MISPLACED_KEY_HINTS: Readonly<Record<string, string>> = {
-  drill: 'write it beside failover, not in it',
-  standby: 'write it beside failover, not in it',
+  drill: 'move it to the same level as failover',
+  standby: 'move it to the same level as failover',
   notify: TOP_LEVEL_HINT,
   heartbeat: TOP_LEVEL_HINT,
   limits: TOP_LEVEL_HINT,
@@ -73,15 +73,19 @@ function finding(issue: Issue, base: YamlPath, data: JsonMap): SchemaFinding[] {
         ? plain(...wrongEnumValue(issue.values, issue.message, valueAt(data, path)))
         : [];
     case 'too_small':
-      if (issue.origin === 'string') return plain('is empty', 'write some text, or leave the key out');
+      if (issue.origin === 'string') return plain('is empty', 'set a value, or remove the key');
       return plain(
         `must ${issue.origin === 'array' ? 'have' : 'be'} at least ${issue.minimum}${unitSuffix(issue.origin)}`,
-        'add or raise it',
+        issue.origin === 'array' ? 'add entries' : 'increase the value',
       );
     case 'too_big':
       return plain(
         `must ${issue.origin === 'array' ? 'have' : 'be'} at most ${issue.maximum}${unitSuffix(issue.origin)}`,
-        'shorten or lower it',
+        issue.origin === 'array'
+          ? 'remove entries'
+          : issue.origin === 'string'
+            ? 'shorten the text'
+            : 'decrease the value',
       );
     case 'custom':
     case 'invalid_format':
@@ -89,7 +93,7 @@ function finding(issue: Issue, base: YamlPath, data: JsonMap): SchemaFinding[] {
     case 'invalid_element':
       return [{ path, ...splitMessage(issue.message), isKey: false }];
     default:
-      return plain('is not valid', 'see inventory/README.md');
+      return plain('is not valid', 'see docs/inventory-keys.md');
   }
 }
 
@@ -106,7 +110,7 @@ function unknownKey(path: YamlPath, key: string, known: readonly string[]): Sche
   const suggestion = closestMatch(key, known);
   const fix =
     suggestion === undefined
-      ? (getOwn(MISPLACED_KEY_HINTS, key) ?? `known here: ${known.join(', ')}`)
+      ? (getOwn(MISPLACED_KEY_HINTS, key) ?? `valid keys are ${known.join(', ')}`)
       : `did you mean ${suggestion}?`;
   return { path, message: 'is an unknown key', fix, isKey: true, suggestion };
 }
@@ -170,15 +174,15 @@ function typeName(expected: string): string {
 function wrongType(expected: string, value: unknown, key: string): [string, string] {
   const wanted = typeName(expected);
   if (value === undefined) return ['is missing', key === '' ? `write ${wanted}` : `add ${key}: (${wanted})`];
-  if (value === null) return [`must be ${wanted}, but is empty`, 'fill it in or remove the key'];
+  if (value === null) return [`must be ${wanted}, but is empty`, 'set a value, or remove the key'];
   if (expected === 'int' && typeof value === 'number')
     return ['must be a whole number', 'write it without a fraction'];
   const is = Array.isArray(value) ? 'a list' : typeName(typeof value);
   const isNumber = typeof value === 'string' && /^\s*\d+\s*$/.test(value);
   const fix = Array.isArray(value)
-    ? 'write it without the brackets or dashes of a list'
+    ? 'remove the list’s brackets or dashes'
     : expected === 'array'
-      ? `write ${is === 'text' ? '[ … ] around it, with commas between' : '`- ` before each entry'}`
+      ? `write ${is === 'text' ? 'it as [a, b]' : '`- ` before each entry'}`
       : expected === 'string'
         ? 'put it in quotes if it is meant to be text'
         : isNumber && (expected === 'int' || expected === 'number')
@@ -196,8 +200,8 @@ function wrongEnumValue(values: readonly unknown[], message: string, value: unkn
   if (value === undefined) return ['is missing', `write one of ${words.join(', ')}`];
   const suggestion = typeof value === 'string' ? closestMatch(value, words) : undefined;
   const shown =
-    typeof value === 'string' ? `is ${quoteValue(value)}, which is not known here` : 'is not a known word';
-  return [shown, suggestion === undefined ? `one of ${words.join(', ')}` : `did you mean ${suggestion}?`];
+    typeof value === 'string' ? `has the unknown value ${quoteValue(value)}` : 'has an unknown value';
+  return [shown, suggestion === undefined ? `use one of ${words.join(', ')}` : `did you mean ${suggestion}?`];
 }
 
 function valueAt(data: unknown, path: YamlPath): unknown {

@@ -18,8 +18,8 @@ export function readSecret(ref: SecretRef, env: Readonly<Record<string, string |
   // file to have it sent somewhere. For a fence agent a second line would be another option.
   if (/\p{Cc}/u.test(secret))
     throw new InputError(
-      `the ${ref.kind === 'env' ? `environment variable ${ref.name}` : `secret file ${printable(ref.path)}`} holds more than one line of text, so it is no token and no password`,
-      { hint: 'it should hold nothing but the secret, on one line' },
+      `the ${ref.kind === 'env' ? `environment variable ${ref.name}` : `secret file ${printable(ref.path)}`} contains several lines or control characters, so it is not a token or password`,
+      { hint: 'store only the secret, on one line' },
     );
   registerSecret(secret);
   return secret;
@@ -33,7 +33,7 @@ function fromEnvironment(name: string, env: Readonly<Record<string, string | und
   const value = withoutLineEnds(env[name] ?? '');
   if (value === '') {
     throw new InputError(
-      `the environment variable ${name}, which the inventory names for a secret, is ${env[name] === undefined ? 'not set' : 'empty'}`,
+      `the environment variable ${name}, which the inventory references as a secret, is ${env[name] === undefined ? 'not set' : 'empty'}`,
       {
         hint: `set ${name} for the user that runs proxwarden`,
       },
@@ -51,20 +51,20 @@ function fromFile(path: string): string {
     file = readRegularFile(path, { most: MAX_SECRET_BYTES });
   } catch (error) {
     if (error instanceof NotAFileError)
-      throw fail('is not a regular file', 'point the inventory to an ordinary file');
+      throw fail('is not a regular file', 'reference a regular file in the inventory');
     const missing = errorCode(error) === 'ENOENT';
     throw missing
-      ? fail('does not exist', 'create it with the secret on one line, chmod 600')
+      ? fail('does not exist', 'create the file with mode 600 and the secret on one line')
       : fail(
-          `can't be read (${errorCode(error)})`,
-          'it must belong to the user that runs proxwarden, chmod 600',
+          `cannot be read (${errorCode(error)})`,
+          'make the user that runs proxwarden its owner, with mode 600',
         );
   }
   const { bytes, mode } = file;
-  if ((mode & 0o077) !== 0) throw fail('can be read by others than its owner', `chmod 600 ${shown}`);
+  if ((mode & 0o077) !== 0) throw fail('is accessible to other users', `run \`chmod 600 ${shown}\``);
   if (bytes.length > MAX_SECRET_BYTES)
-    throw fail('is larger than 4 KiB', 'it should hold nothing but the secret');
+    throw fail('is larger than 4 KiB', 'store only the secret in the file');
   const value = withoutLineEnds(bytes.toString('utf8'));
-  if (value === '') throw fail('is empty', 'write the secret into it, on one line');
+  if (value === '') throw fail('is empty', 'write the secret to the file, on one line');
   return value;
 }

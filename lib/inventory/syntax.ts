@@ -10,9 +10,9 @@ export function describeSyntax({ code, message: parserMessage }: Pick<YAMLError,
   fix: string;
 } {
   if (code === 'BAD_INDENT' && /^Flow (map|sequence) /.test(parserMessage))
-    return { message: 'is not YAML: a bracket above is still open', fix: 'close it with ] or }' };
+    return { message: 'invalid YAML (unclosed bracket above this line)', fix: 'close it with ] or }' };
   const [message, fix] = SYNTAX[code] ?? [
-    'is not YAML',
+    'invalid YAML',
     'check quotes, brackets, colons and indentation here',
   ];
   return { message, fix };
@@ -20,27 +20,27 @@ export function describeSyntax({ code, message: parserMessage }: Pick<YAMLError,
 
 const SYNTAX: Partial<Record<YAMLError['code'], readonly [string, string]>> = {
   BAD_ALIAS: [
-    'is not YAML: this alias has no anchor before it',
-    'quote text that begins with * or define the anchor',
+    'invalid YAML (alias without a preceding anchor)',
+    'quote text that starts with *, or define the anchor',
   ],
   BAD_DQ_ESCAPE: [
-    'is not YAML: unknown escape in double quotes',
+    'invalid YAML (unknown escape in double quotes)',
     'use single quotes, or write \\\\ for a backslash',
   ],
-  BAD_INDENT: ['is not YAML: wrong indentation', 'align it with the lines that it belongs to'],
-  BAD_SCALAR_START: ['is not YAML: text can not begin with this character', 'put the text in quotes'],
+  BAD_INDENT: ['invalid YAML (wrong indentation)', 'align the line with the others of its block'],
+  BAD_SCALAR_START: [
+    'invalid YAML (unquoted text cannot start with this character)',
+    'put the text in quotes',
+  ],
   BLOCK_AS_IMPLICIT_KEY: [
-    'is not YAML: a second `key:` on one line',
-    'put it on a line of its own, aligned with the others, or quote the text',
+    'invalid YAML (a second `key:` on one line)',
+    'move the key to a separate, aligned line, or quote the text',
   ],
-  MISSING_CHAR: [
-    'is not YAML: a character is missing here',
-    'check for a missing colon, comma, quote or bracket',
-  ],
-  MULTILINE_IMPLICIT_KEY: ['is not YAML: a key without a colon', 'write `key: value`'],
-  MULTIPLE_DOCS: ['holds a second YAML document', 'put it into a file of its own'],
-  TAB_AS_INDENT: ['is not YAML: a tab in the indentation', 'indent with spaces'],
-  TAG_RESOLVE_FAILED: ['is not YAML: a tag that is not understood', 'quote text that begins with !'],
+  MISSING_CHAR: ['invalid YAML (missing character)', 'check for a missing colon, comma, quote or bracket'],
+  MULTILINE_IMPLICIT_KEY: ['invalid YAML (key without a colon)', 'write `key: value`'],
+  MULTIPLE_DOCS: ['contains a second YAML document', 'move it to a separate file'],
+  TAB_AS_INDENT: ['invalid YAML (tab in the indentation)', 'indent with spaces'],
+  TAG_RESOLVE_FAILED: ['invalid YAML (unknown tag)', 'quote text that starts with !'],
 };
 
 /**
@@ -69,8 +69,8 @@ const MISSPACED = new RegExp(
 );
 
 export const NO_BREAK_SPACE = {
-  message: 'has a no-break space where YAML wants an ordinary one (it often comes with text from a web page)',
-  fix: 'delete it and type a space',
+  message: 'contains a no-break space (often pasted from a web page)',
+  fix: 'replace it with a normal space',
 };
 
 /** Whether unquoted text has such a character where an ordinary space would have had a meaning. */
@@ -89,14 +89,14 @@ export function invisibleCharacterProblems(text: string): { offset: number; mess
     else if (tab !== undefined && line.trim() !== '')
       causes.push({
         offset: start + tab - 1,
-        message: 'is not YAML: a tab in the indentation',
+        message: 'invalid YAML (tab in the indentation)',
         fix: 'indent with spaces',
       });
     else if (/^\s*```/.test(line))
       causes.push({
         offset: start,
-        message: 'is not YAML: a line of Markdown (```)',
-        fix: 'delete the lines that begin with ```',
+        message: 'invalid YAML (Markdown code fence)',
+        fix: 'delete the lines that start with ```',
       });
     start += line.length + 1;
   }

@@ -20,14 +20,14 @@ export function resolveTargets(
     const elsewhere = layers
       .slice(1)
       .map((layer): [ParsedFile, YamlPath] => [layer.part, [...layer.path, 'nodes']]);
-    report.missing(from.part, base, 'add the nodes where it may go: nodes: [pve2, pve3]', elsewhere);
+    report.missing(from.part, base, 'add target nodes, for example nodes: [pve2, pve3]', elsewhere);
   }
   const seen = new Set<string>();
   return given.map((text, index) => {
     const path = [...base, index];
     const target = parseTarget(text, cluster);
     const key = `${target.cluster}/${target.node}`;
-    if (seen.has(key)) report.add(from.part, path, `${text} is given twice`, 'name each node once');
+    if (seen.has(key)) report.add(from.part, path, `${text} is listed twice`, 'list each node once');
     seen.add(key);
     checkTarget(target, { cluster, part: from.part, path }, shared);
     return target;
@@ -54,8 +54,8 @@ export function resolveStandby(
   if (failover.identity === 'same-vmid')
     return at <= layers.findIndex(({ settings }) => settings.failover?.identity !== undefined)
       ? refuse(
-          'there is no standby with identity: same-vmid, since two guests can\u2019t have one vmid',
-          'write standby: off, or leave failover.identity out',
+          'cannot be combined with identity: same-vmid, because two guests cannot share a vmid',
+          'write standby: off, or remove failover.identity',
         )
       : {};
   const wanted = parseTarget(given.node, cluster);
@@ -63,8 +63,8 @@ export function resolveStandby(
   if (target !== undefined) return { standby: { target } };
   return at === 0 && nodes.length > 0
     ? refuse(
-        `no failover goes to ${given.node}`,
-        `add it to nodes, or name one of them: ${nodes.map(({ node }) => node).join(', ')}`,
+        `${given.node} is not a target node of this guest`,
+        `add it to nodes, or use one of ${nodes.map(({ node }) => node).join(', ')}`,
       )
     : {};
 }
@@ -126,9 +126,9 @@ function checkTarget(
     const suggestion = closestMatch(target.cluster, names);
     const fix =
       suggestion === undefined
-        ? `known here: ${names.join(', ') || 'none'}`
+        ? `known clusters: ${names.join(', ') || 'none'}`
         : `did you mean ${suggestion}/${target.node}?`;
-    context.report.add(from.part, from.path, `the cluster ${target.cluster} is not in the inventory`, fix);
+    context.report.add(from.part, from.path, `cluster ${target.cluster} is not in the inventory`, fix);
     return;
   }
   const listed = Object.keys(known.input.nodes ?? {});
@@ -137,7 +137,7 @@ function checkTarget(
     context.report.add(
       from.part,
       from.path,
-      `no node is called ${target.node}`,
+      `there is no node named ${target.node}`,
       `did you mean ${sameButCase}?`,
     );
   }

@@ -23,7 +23,7 @@ export const tls = f
     fingerprint: fingerprints
       .optional()
       .describe(
-        'SHA-256 of the certificate, or a list with that of each node: an endpoint must show one of them. The safest choice.',
+        'SHA-256 fingerprint of the certificate, or a list with one per node. This is the safest option.',
       ),
     names: z
       .array(f.text(/^(\*\.)?[a-z0-9][a-z0-9.-]{0,252}$/, 'a lower-case DNS name', 'pve1.example.org'))
@@ -31,19 +31,19 @@ export const tls = f
       .max(64)
       .optional()
       .describe(
-        'Accepts a publicly trusted certificate that lists one of these names, at any address. It stays valid when ACME renews the certificate. May be combined with fingerprint.',
+        'Accepts a publicly trusted certificate for one of these names at any address, also after an ACME renewal. May be combined with `fingerprint`.',
       )
       .meta({ written: [['pve1.example.org']] }),
     ca: z
       .string()
       .min(1)
       .optional()
-      .describe('PEM file: inside the inventory folder, or an absolute path on the runner.')
+      .describe('CA certificate (PEM), as a path in the inventory directory or an absolute path.')
       .meta({ written: ['/etc/proxwarden/pve-root-ca.pem'] }),
     insecure: z
       .boolean()
       .optional()
-      .describe('true: any certificate is accepted, and anyone in between gets the token or password.'),
+      .describe('Accepts any certificate. A man in the middle can then read the token or password.'),
   })
   .transform((given, context): Tls => {
     const modes: Tls[] = [];
@@ -55,7 +55,7 @@ export const tls = f
     if (modes.length > 1)
       return f.refuse(
         context,
-        'says several ways to check the certificate',
+        'has more than one verification method',
         'keep one of fingerprint, ca, insecure',
       );
     return modes[0] ?? { kind: 'system' };
@@ -65,7 +65,7 @@ export const tls = f
 export const serverTls = tls
   .optional()
   .describe(
-    "How the server's certificate is checked, if it is self-signed or of a CA of your own. Default: the system's roots.",
+    'Certificate verification, for a self-signed certificate or a private CA. Default: the system’s CAs.',
   );
 
 /** The `tls` of a mapping with `url` and `tls`. It is refused if the address has no certificate to check. */
@@ -77,8 +77,6 @@ export function tlsForUrl(
   if (given === undefined || given.kind === 'system') return {};
   const address = typeof url === 'string' ? url : url.kind === 'url' ? url.url : '';
   return address.startsWith('http:')
-    ? f.refuse(context, 'stands beside an address without a certificate', 'write https://, or leave it out', [
-        'tls',
-      ])
+    ? f.refuse(context, 'requires an https URL', 'use https://, or remove tls', ['tls'])
     : { tls: given };
 }

@@ -56,7 +56,7 @@ export class VmidClaims {
             part,
             path,
             `is already defined in ${first}`,
-            'names are unique in the whole inventory',
+            'use a name that is unique in the inventory',
             true,
           );
         const vmid = isJsonMap(entry) ? entry['vmid'] : undefined;
@@ -65,7 +65,7 @@ export class VmidClaims {
         for (const id of [vmid, ...(Array.isArray(list) ? list : [])]) this.#note(id);
         if (typeof vmid !== 'number') continue;
         addTo(this.#sharers, vmid, name);
-        this.#claim(part, vmid, name, [...path, 'vmid'], 'each vmid belongs to one guest of a cluster');
+        this.#claim(part, vmid, name, [...path, 'vmid'], 'use each vmid only once per cluster');
       }
     }
   }
@@ -82,13 +82,7 @@ export class VmidClaims {
     if (wasRejected(part, given)) return none;
     if (guest.vmids !== undefined) {
       for (const [index, vmid] of guest.vmids.entries()) {
-        this.#claim(
-          part,
-          vmid,
-          `${name} (failover.vmids)`,
-          [...given, index],
-          'give vmids that nothing else uses',
-        );
+        this.#claim(part, vmid, `${name} (failover.vmids)`, [...given, index], 'choose unused vmids');
       }
       const { vmids } = guest;
       return { vmids, ...this.#leftOut(guest.vmid, vmids) };
@@ -99,7 +93,7 @@ export class VmidClaims {
           part,
           own,
           'is too large to derive vmids for copies from it',
-          'add failover.vmids: a list of free vmids',
+          'set failover.vmids to a list of free vmids',
         );
       }
       return none;
@@ -111,7 +105,7 @@ export class VmidClaims {
     for (const vmid of vmids.filter((candidate) => others.includes(candidate))) {
       const first = this.#ownerOf(part.input.cluster, vmid);
       if (first !== undefined)
-        this.#reportTaken(part, vmid, first, own, 'give it vmids for copies of its own: failover.vmids');
+        this.#reportTaken(part, vmid, first, own, 'set failover.vmids to a list of free vmids');
     }
     this.#derived.set(`${part.input.cluster}/${guest.vmid}`, {
       owner: `${name} (for copies)`,

@@ -84,7 +84,7 @@ function parse(text: string, lines: LineCounter, walker: Walker, report: ReportP
     });
   } catch {
     // The parser is recursive, and some kinds of nesting are only noticed here. Its message may repeat a secret.
-    report(0, [], "can't be read as YAML (nested too deeply, or worse)", 'write plain YAML');
+    report(0, [], 'cannot be parsed as YAML (possibly nested too deeply)', 'write plain YAML');
     return undefined;
   }
   const root = document.contents;
@@ -185,8 +185,8 @@ class Walker {
       this.#stop(
         offset,
         path,
-        `is where the inventory holds more than ${MAX_YAML_NODES} values`,
-        'split it into several inventories',
+        `exceeds the limit of ${MAX_YAML_NODES} values per inventory`,
+        'split the inventory into several',
       );
     if (path.length > MAX_DEPTH)
       this.#stop(offset, path.slice(0, 3), 'is nested too deeply', `use at most ${MAX_DEPTH} levels`);
@@ -209,16 +209,11 @@ class Walker {
 
   #alias(name: string, offset: number, path: YamlPath): Json {
     if (++this.#aliases > MAX_ALIASES) {
-      this.#stop(
-        offset,
-        path,
-        `uses more than ${MAX_ALIASES} aliases`,
-        'use `defaults` for what they have in common',
-      );
+      this.#stop(offset, path, `uses more than ${MAX_ALIASES} aliases`, 'use `defaults` for shared settings');
     }
     const target = this.#anchors.get(name);
     if (target === undefined || this.#open.has(target)) {
-      this.#stop(offset, path, 'is an alias of a value that it is part of', 'write the value out');
+      this.#stop(offset, path, 'is a recursive alias', 'replace the alias with a value');
     }
     return this.#value(target, path, offset);
   }
@@ -239,7 +234,7 @@ class Walker {
       const here = [...path, key];
       if (Object.hasOwn(result, key)) {
         const { line } = this.#places.keyAt(here);
-        this.#report(offset, here, `is given twice (first in line ${line})`, 'keep one of them');
+        this.#report(offset, here, `is defined twice (first on line ${line})`, 'keep one of them');
         continue;
       }
       const valueNode = isNodeLike(value) ? value : null;
@@ -272,12 +267,7 @@ class Walker {
       return undefined;
     }
     if (hasUnprintable(key)) {
-      this.#report(
-        offset,
-        path,
-        `has the key ${quoteValue(key)} with control characters in it`,
-        'remove them',
-      );
+      this.#report(offset, path, `has the key ${quoteValue(key)} with control characters`, 'remove them');
       return undefined;
     }
     return key;
@@ -296,7 +286,7 @@ class Walker {
       return value;
     }
     if (value === null || typeof value === 'number' || typeof value === 'boolean') return value;
-    this.#report(offset, path, 'is neither text, a number, true nor false', 'write a plain value');
+    this.#report(offset, path, 'must be text, a number, true or false', 'write a plain value');
     return null;
   }
 }

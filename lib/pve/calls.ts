@@ -15,7 +15,7 @@ import type { Call } from './http/transport.ts';
 export function path(...segments: readonly (string | number)[]): string {
   for (const segment of segments)
     if (/^\.{0,2}$/.test(String(segment)))
-      throw new PveError(`"${segment}" is no name that Proxmox VE gives to anything; nothing was sent`, {
+      throw new PveError(`"${segment}" is not a valid name in Proxmox VE, so the request was not sent`, {
         outcome: 'not-sent',
       });
   return segments.map((segment) => `/${encodeURIComponent(segment)}`).join('');
@@ -179,7 +179,7 @@ export function setConfigCall(
       ...nets,
       ...drives,
     },
-    what: `change of the configuration of ${guestLabel(guest)} on ${node}`,
+    what: `config change of ${guestLabel(guest)} on ${node}`,
     node,
   };
 }
@@ -189,7 +189,7 @@ export function protectCall(node: string, volid: string, on: boolean): Call {
     method: 'PUT',
     path: path('nodes', node, 'storage', storageOf(volid), 'content', volid),
     params: { protected: on },
-    what: `${on ? 'protection' : 'release'} of backup ${volid}`,
+    what: `${on ? 'protecting' : 'unprotecting'} backup ${volid}`,
     node,
   };
 }
@@ -199,7 +199,7 @@ export function noteCall(node: string, volid: string, notes: string): Call {
     method: 'PUT',
     path: path('nodes', node, 'storage', storageOf(volid), 'content', volid),
     params: { notes },
-    what: `notes of backup ${volid}`,
+    what: `setting the notes of backup ${volid}`,
     node,
   };
 }
@@ -238,7 +238,7 @@ export function stopTaskCall(node: string, upid: string): Call {
   return {
     method: 'DELETE',
     path: path('nodes', node, 'tasks', upid),
-    what: `stop of a task on ${node}`,
+    what: `stopping a task on ${node}`,
     node,
   };
 }
@@ -264,5 +264,5 @@ export function configCall(node: string, guest: GuestRef): Call {
 /** The call that reads the config inside an archive. */
 export function archivedCall(node: string, volid: string): Call {
   const url = path('nodes', node, 'vzdump', 'extractconfig');
-  return getCall(`reading the configuration inside ${volid}`, node, url, { volume: volid });
+  return getCall(`reading the configuration in ${volid}`, node, url, { volume: volid });
 }

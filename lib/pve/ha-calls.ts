@@ -44,7 +44,7 @@ export function setHaCommentCall(sid: string, comment: string): Call {
     method: 'PUT',
     path: path('cluster', 'ha', 'resources', sid),
     params: { comment },
-    what: `comment of the HA entry ${sid}`,
+    what: `setting the comment of the HA entry ${sid}`,
     node: null,
   };
 }

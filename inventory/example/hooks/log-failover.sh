@@ -1,15 +1,15 @@
 #!/bin/sh
-# An example of a hook: writes one line per failover to .lab/hooks.log in the inventory folder.
-# Copy it and put what you need in place of the last lines: update DNS, send a message, tell the monitoring.
+# Example hook: appends one line per failover to .lab/hooks.log in the inventory directory.
+# Copy it and replace the last lines with your own commands, for example a DNS update.
 #
-# A hook is a program inside the inventory folder. It is started directly, without a shell in between, and inherits
-# nothing. What happened is in PROXWARDEN_* variables, and the same as JSON on standard input. After an interruption
-# it may be called again: PROXWARDEN_OPERATION stays the same then.
+# A hook is an executable in the inventory directory. It runs without a shell and does not inherit ProxWarden's
+# environment. The details are in PROXWARDEN_* variables, and as JSON on standard input. After an interruption, the
+# hook may run again with the same PROXWARDEN_OPERATION. See docs/hooks.md.
 set -eu
 
 cd "$(dirname "$0")/.."
-[ -d .lab ] || exit 0 # no lab was ever started here: nowhere to write to
+[ -d .lab ] || exit 0 # the lab was never started in this directory
 
-printf '%s %s now runs on %s as CT %s, restored from %s (operation %s)\n' \
+printf '%s %s now runs on %s as guest %s, restored from %s (operation %s)\n' \
   "$(date -u +%Y-%m-%dT%H:%M:%SZ)" "$PROXWARDEN_CONTAINER" "$PROXWARDEN_TO_NODE" \
   "$PROXWARDEN_TO_VMID" "$PROXWARDEN_BACKUP" "$PROXWARDEN_OPERATION" >> .lab/hooks.log

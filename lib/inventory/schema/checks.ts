@@ -65,28 +65,28 @@ function httpProbe(url: string): Probe {
 const http = z.union([
   httpUrl.transform(httpProbe),
   strict({
-    url: httpUrl.describe('http or https; no credentials in it.'),
+    url: httpUrl.describe('An http or https URL without credentials.'),
     method: z.enum(['GET', 'HEAD']).optional().describe('HTTP method. Default GET.'),
     status: status
       .optional()
-      .describe('Status codes that are fine: one, a range or a list of them. Default 200-399.')
+      .describe('Accepted status codes: one, a range or a list. Default 200-399.')
       .meta({ written: ['200-399', [200, '301-302']] }),
     body: z
       .string()
       .min(1)
       .max(4096)
       .optional()
-      .describe('Plain text that the answer must contain (within its first MiB). Default: anything will do.')
+      .describe('Text that the first MiB of the response must contain.')
       .meta({ written: ['Pi-hole'] }),
-    insecure: z.boolean().optional().describe('true: the certificate is not checked. Default false.'),
+    insecure: z.boolean().optional().describe('Skips certificate verification. Default false.'),
     tls: serverTls,
   }).transform((given, context): Probe => {
     if (given.body !== undefined && given.method === 'HEAD') {
-      return refuse(context, 'can not be checked with method HEAD', 'use method: GET', ['body']);
+      return refuse(context, 'cannot be checked with method HEAD', 'use method: GET', ['body']);
     }
     const { tls } = tlsForUrl(given.url, given.tls, context);
     if (given.insecure === true && tls !== undefined)
-      return refuse(context, 'stands beside insecure', 'leave insecure out: tls is enough', ['tls']);
+      return refuse(context, 'cannot be combined with insecure', 'remove insecure', ['tls']);
     return {
       kind: 'http',
       url: given.url,
@@ -106,17 +106,17 @@ const DNS_NAME = /^(\.|([a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?\.)*[a-z0-9_]([a-z0
 const dns = strict({
   server: z
     .string()
-    .describe('The server to ask, host or host:port (else port 53). Required.')
+    .describe('The DNS server, as host (port 53) or host:port. Required.')
     .meta({ written: ['10.0.0.53'] }),
   name: z
     .string()
     .max(253)
-    .describe('The name to ask for. Required.')
+    .describe('The name to resolve. Required.')
     .meta({ written: ['example.org'] }),
   type: z
     .enum(['A', 'AAAA', 'TXT', 'MX', 'NS', 'SOA', 'CNAME', 'PTR'])
     .optional()
-    .describe('Type of the record that is asked for. Default A.'),
+    .describe('The record type. Default A.'),
 }).transform((given, context): Probe => {
   const server = parseHostPort(given.server, 53);
   const nameOk = DNS_NAME.test(given.name);
@@ -134,14 +134,14 @@ const programPath = z
   .string()
   .min(1)
   .max(1024)
-  .regex(/^[^\n\t]*$/, { error: issueMessage('holds a line break or a tab', 'give the file another name') });
+  .regex(/^[^\n\t]*$/, { error: issueMessage('contains a line break or a tab', 'rename the file') });
 const programArgs = z
   .array(z.string().max(4096))
   .max(50)
   .optional()
-  .describe('Arguments; there is no shell.')
+  .describe('Arguments, passed without a shell.')
   .meta({ written: [['--verbose']] });
-const PATH_DESCRIPTION = 'An executable file inside the inventory folder, relative to it.';
+const PATH_DESCRIPTION = 'Path of an executable, relative to the inventory directory.';
 
 function execProbe(path: string, args: readonly string[]): Probe {
   return { kind: 'exec', path, args, label: `exec ${path}` };
@@ -165,35 +165,33 @@ const runs = z.literal(true).transform((): Probe => ({ kind: 'runs', container: 
 const mappingShape = {
   tcp: tcp
     .optional()
-    .describe('host:port that accepts a connection; IPv6 in brackets.')
+    .describe('Connects to host:port. Put IPv6 addresses in brackets.')
     .meta({ written: ['10.0.0.53:53'] }),
   http: http
     .optional()
-    .describe('A URL that answers, or a mapping with url, method, status, body, tls.')
+    .describe('Requests a URL.')
     .meta({ written: ['http://10.0.0.80/'] }),
-  dns: dns.optional().describe('A DNS server that answers a question.'),
+  dns: dns.optional().describe('Queries a DNS server.'),
   ping: ping
     .optional()
-    .describe('A host that answers a ping.')
+    .describe('Pings a host.')
     .meta({ written: ['10.0.0.53'] }),
   agent: agent
     .optional()
-    .describe('ping: the guest agent of a virtual machine answers, through the API of its cluster.')
+    .describe('Pings a VM’s guest agent through the Proxmox VE API.')
     .meta({ written: ['ping'] }),
   runs: runs
     .optional()
-    .describe(
-      'true: it runs, as Proxmox VE says. For a virtual machine of which nothing else can be asked: a service in it that hangs is not noticed.',
-    )
+    .describe('Passes while Proxmox VE reports the VM as running. Does not detect a hung service.')
     .meta({ written: [true] }),
   exec: exec
     .optional()
-    .describe(`${PATH_DESCRIPTION} Exit 0/1/2/3 as monitoring plugins do.`)
+    .describe('Runs a monitoring plugin. Exit code 0 or 1 passes, 2 fails, any other is inconclusive.')
     .meta({ written: ['hooks/check_dns'] }),
   timeout: duration({ maxMs: 60_000 })
     .optional()
-    .describe('How long one attempt may take, at most 60s. Default 3s, of agent and runs 10s.'),
-  attempts: count(1, 10).optional().describe('Tries within one run before it counts as failed. Default 2.'),
+    .describe('Timeout per attempt, at most 60s. Default 3s (10s for agent and runs).'),
+  attempts: count(1, 10).optional().describe('Attempts per poll before the check fails. Default 2.'),
 };
 
 const mapping = strict(mappingShape)
@@ -202,15 +200,15 @@ const mapping = strict(mappingShape)
     const probes = KINDS.map((kind) => given[kind]).filter((probe) => probe !== undefined);
     const probe = probes[0];
     if (probe === undefined || probes.length > 1) {
-      const message = probe === undefined ? 'says no kind of check' : 'holds more than one kind of check';
-      return refuse(context, message, `give exactly one of ${KINDS.join(', ')} per list entry`);
+      const message = probe === undefined ? 'has no check type' : 'has more than one check type';
+      return refuse(context, message, `set exactly one of ${KINDS.join(', ')} per list entry`);
     }
     const isOfNode = 'container' in probe;
     if (isOfNode && given.timeout !== undefined && given.timeout < NODE_MIN_TIMEOUT_MS)
       return refuse(
         context,
-        'is too short: a node waits for three seconds before it says that a guest agent, or a virtual machine, is silent',
-        'write 4s or more, or leave it out',
+        'is too short, because a node takes 3 s to report that a VM or its guest agent does not respond',
+        'set at least 4s, or remove the key',
         ['timeout'],
       );
     return {
@@ -244,7 +242,7 @@ function shorthand(what: string, parseExtra?: typeof upsProbe) {
         return refuse(
           context,
           `is not ${what}`,
-          `write ${parseExtra === undefined ? '' : 'ups:name@host, '}${SHORTHAND_FORMS}; or a mapping, with a space behind the colon`,
+          `write ${parseExtra === undefined ? '' : 'ups:name@host, '}${SHORTHAND_FORMS}; for a mapping, put a space after the colon`,
         );
       if ('fix' in parsed) return refuse(context, parsed.message, parsed.fix);
       return { ...parsed, timeoutMs: DEFAULT_TIMEOUT_MS, attempts: DEFAULT_ATTEMPTS };
@@ -288,6 +286,6 @@ export const hook = z.union([
     args: programArgs,
     timeout: duration({ maxMs: 600_000 })
       .optional()
-      .describe('How long it may run, at most 10m; then it is killed. Default 60s.'),
+      .describe('Time after which the program is killed, at most 10m. Default 60s.'),
   }).transform(({ path, args = [], timeout = 60_000 }) => ({ path, args, timeoutMs: timeout })),
 ]);

@@ -9,9 +9,7 @@ const drill = f
     every: f
       .duration({ minMs: 86_400_000 })
       .optional()
-      .describe(
-        'So long after its last test it is due again. Default: it is tested when you type `proxwarden drill`.',
-      )
+      .describe('Interval between test restores. Default: only when you run `proxwarden drill`.')
       .meta({ written: ['7d'] }),
     between: f
       .text(/^([01]\d|2[0-3]):[0-5]\d-([01]\d|2[0-3]):[0-5]\d$/, 'two times of day', '01:00-05:00')
@@ -20,23 +18,27 @@ const drill = f
         return { from: Number(fromHour) * 60 + Number(from), to: Number(toHour) * 60 + Number(to) };
       })
       .optional()
-      .describe("When tests may begin, by the clock of ProxWarden's machine. Default at any time.")
+      .describe(
+        'Time of day at which test restores may start, in the ProxWarden host’s time zone. Default: any time.',
+      )
       .meta({ written: ['01:00-05:00'] }),
     expect: z
       .enum(['answers', 'starts'])
       .optional()
       .describe(
-        'What a copy without a network has to do: pass its checks, or only start and stay up. `starts` is for a service that needs another machine to start, such as a database elsewhere. Default answers.',
+        'answers: the isolated copy must pass its checks. starts: it only has to start and keep running, for a service that depends on another machine. Default answers.',
       ),
   })
   .refine(({ every, between }) => every !== undefined || between === undefined, {
-    error: f.issueMessage('says when, and not how often', 'add every: 7d'),
+    error: f.issueMessage('requires drill.every', 'add every: 7d'),
     path: ['between'],
   });
 
 const standby = f.strict({
   node: f.targetName
-    .describe('One of the guest\u2019s `nodes`. While the guest runs there, it has no standby.')
+    .describe(
+      'The node for the standby, one of the guest’s `nodes`. There is no standby while the guest runs on that node.',
+    )
     .meta({ written: ['pve2'] }),
 });
 
@@ -45,7 +47,7 @@ export const drillAndStandbyShape = {
     .union([
       z.literal('never', {
         error: f.issueMessage(
-          'is neither never nor a plan',
+          'must be never or a mapping',
           'write drill: { every: 7d, between: 01:00-05:00 }',
         ),
       }),
@@ -53,19 +55,19 @@ export const drillAndStandbyShape = {
     ])
     .optional()
     .describe(
-      'check-and-failover tests by itself whether it would come back (`proxwarden drill`), one guest at a time and only while all is well. Default never.',
+      'Scheduled test restores. They run one at a time, and only while everything is healthy. Default never.',
     )
     .meta({ written: ['never'] }),
   standby: z
     .union([
       z.literal('off', {
-        error: f.issueMessage('is neither off nor a place', 'write standby: { node: pve2 }'),
+        error: f.issueMessage('must be off or a mapping', 'write standby: { node: pve2 }'),
       }),
       standby,
     ])
     .optional()
     .describe(
-      'check-and-failover keeps its newest backup restored there, as a stopped copy without a network, so that a failover only has to start it (`proxwarden standby`). Takes the room of two copies. Default off.',
+      'Keeps the newest backup restored as a stopped, disconnected copy, so that a failover only has to start it. Needs space for two copies. Default off.',
     )
     .meta({ written: ['off'] }),
 };

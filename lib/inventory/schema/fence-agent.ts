@@ -18,18 +18,18 @@ const NON_POWER_AGENTS = new Set(
 
 /** `missing_as_off` turns a wrong plug into "off"; the other options let an inventory run programs or write files. */
 const REFUSED_OPTIONS: readonly (readonly [RegExp, string])[] = [
-  [/^(action|option)$/, 'is set by proxwarden'],
-  [/^network_fencing$/, 'would cut the network, and leave the power on'],
-  [/^missing_as_off$/, 'would take a wrong plug for one that is off'],
+  [/^(action|option)$/, 'is set by ProxWarden'],
+  [/^network_fencing$/, 'would disconnect the network but leave the power on'],
+  [/^missing_as_off$/, 'would report a nonexistent plug as off'],
   [
     /(_path|_script|^exec|_file|^debug|^logfile|^ssh_options|^kubeconfig|^openrc)$/,
-    'names a program or a file, which an inventory may not',
+    'names a program or file, which is not allowed in an inventory',
   ],
-  [/^(delay|power_wait|random_sleep_range)$/, 'only makes it slower'],
+  [/^(delay|power_wait|random_sleep_range)$/, 'would only delay fencing'],
 ];
 const SECRET_OPTION = /(passw(or)?d|secret|token|apikey|_key$)/;
 
-const optionName = f.text(/^[a-z][a-z0-9_]*$/, "an option's name as in the agent's manual", 'ip');
+const optionName = f.text(/^[a-z][a-z0-9_]*$/, "an option name from the agent's man page", 'ip');
 // A line break would start another option.
 const optionValue = z
   .union([
@@ -46,26 +46,24 @@ export const agent = f
   .strict({
     name: f
       .text(/^fence_[a-z0-9_]+$/, 'the name of a fence agent', 'fence_ipmilan')
-      .describe('In /usr/sbin, from the package fence-agents: fence_ipmilan, fence_apc_snmp …')
+      .describe('Name of the agent in /usr/sbin (package fence-agents).')
       .meta({ written: ['fence_ipmilan'] }),
     options: z
       .record(optionName, optionValue)
       .optional()
-      .describe("As in the agent's manual: ip, username, plug, lanplus … No secrets, no paths.")
+      .describe('Options from the agent’s man page. Secrets and paths are not allowed.')
       .meta({ written: [{ ip: '10.0.0.9', username: 'admin', lanplus: 1 }] }),
-    password: f.secretRef
-      .optional()
-      .describe('Its password: env:NAME or file:PATH, never the password itself.'),
+    password: f.secretRef.optional().describe('Reference to the device’s password.'),
     secrets: z
       .record(optionName, f.secretRef)
       .optional()
-      .describe('Further options that are secrets (snmp_priv_passwd, token …): env:NAME or file:PATH.'),
-    timeout: f.duration({ maxMs: 600_000 }).optional().describe('How long one call may take. Default 60s.'),
+      .describe('Other secret options, such as snmp_priv_passwd, each as env:NAME or file:PATH.'),
+    timeout: f.duration({ maxMs: 600_000 }).optional().describe('Timeout per call. Default 60s.'),
   })
   .transform((given, context): SwitchConfig => {
     const { name, options = {}, secrets = {}, password, timeout } = given;
     if (NON_POWER_AGENTS.has(name))
-      return f.refuse(context, `${name} does not switch the power of a node`, 'use an agent that does', [
+      return f.refuse(context, `${name} does not switch the power of a node`, 'use a power fence agent', [
         'name',
       ]);
     for (const [where, keys] of [
@@ -74,9 +72,9 @@ export const agent = f
     ] as const)
       for (const key of keys) {
         const [, why] = REFUSED_OPTIONS.find(([pattern]) => pattern.test(key)) ?? [];
-        if (why !== undefined) f.refuse(context, why, 'leave it out', [where, key]);
+        if (why !== undefined) f.refuse(context, why, 'remove the option', [where, key]);
         else if (where === 'options' && SECRET_OPTION.test(key))
-          f.refuse(context, 'is a secret', 'put it under password or secrets', [where, key]);
+          f.refuse(context, 'is a secret', 'move it to password or secrets', [where, key]);
       }
     const all: Record<string, SecretRef> = { ...secrets, ...(password === undefined ? {} : { password }) };
     return { driver: 'agent', agent: name, options, secrets: all, timeoutMs: timeout ?? DEFAULT_TIMEOUT_MS };

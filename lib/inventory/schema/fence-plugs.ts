@@ -12,18 +12,13 @@ const host = z
   .string()
   .max(260)
   .regex(/^(\[[0-9A-Fa-f:.]+\]|[0-9A-Za-z]([0-9A-Za-z.-]*[0-9A-Za-z])?)(:[0-9]{1,5})?$/, {
-    error: f.issueMessage(
-      'must be an address or a name, with a port if it is not 80',
-      'for example 10.0.0.71',
-    ),
+    error: f.issueMessage('must be an address or host name, with an optional port', 'for example 10.0.0.71'),
   });
 
 const common = {
-  host: host.describe('Its address, `10.0.0.71` (or with a port).').meta({ written: ['10.0.0.71'] }),
-  password: f.secretRef
-    .optional()
-    .describe('If it is protected: env:NAME or file:PATH, never the password itself.'),
-  timeout: f.duration({ maxMs: 600_000 }).optional().describe('How long one call may take. Default 10s.'),
+  host: host.describe('Address of the plug, with an optional port.').meta({ written: ['10.0.0.71'] }),
+  password: f.secretRef.optional().describe('Reference to the plug’s password, if it has one.'),
+  timeout: f.duration({ maxMs: 600_000 }).optional().describe('Timeout per request. Default 10s.'),
 };
 
 function get(address: string, path: string): HttpCall {
@@ -41,9 +36,11 @@ function login(user: string, password: SecretRef | undefined): Pick<Plug, 'user'
 export const shelly = f
   .strict({
     ...common,
-    gen: f.count(1, 9).describe('Its generation: 1 (Plug S), 2 (Plus), 3, 4. `http://HOST/shelly` says it.'),
-    relay: f.count(0, 15).optional().describe('Which of its relays, from 0. Default 0.'),
-    user: z.string().min(1).max(200).optional().describe('User name, for generation 1 only. Default admin.'),
+    gen: f
+      .count(1, 9)
+      .describe('Device generation: 1 (Plug S), 2 (Plus), 3 or 4. `http://HOST/shelly` shows it.'),
+    relay: f.count(0, 15).optional().describe('Relay number, starting at 0. Default 0.'),
+    user: z.string().min(1).max(200).optional().describe('User name (generation 1 only). Default admin.'),
   })
   .transform(({ host: at, gen, relay = 0, user, password, timeout }, context): Plug => {
     const base = { driver: 'http', device: 'shelly', timeoutMs: timeout ?? DEFAULT_TIMEOUT_MS } as const;
@@ -56,7 +53,7 @@ export const shelly = f
         status: { ...get(at, `/relay/${relay}`), field: 'ison', off: false },
       };
     if (user !== undefined)
-      return f.refuse(context, 'has no user but admin from generation 2 on', 'leave user out', ['user']);
+      return f.refuse(context, 'is always admin on generation 2 and later', 'remove user', ['user']);
     return {
       ...base,
       ...login('admin', password),
@@ -71,10 +68,7 @@ export const shelly = f
 export const tasmota = f
   .strict({
     ...common,
-    relay: f
-      .count(1, 32)
-      .optional()
-      .describe('Which of its relays, from 1, on a device with several: POWER1, POWER2 …'),
+    relay: f.count(1, 32).optional().describe('Relay number on a device with several relays, starting at 1.'),
   })
   .transform(({ host: at, relay, password, timeout }): Plug => {
     const power = `Power${relay ?? ''}`;

@@ -14,63 +14,59 @@ const timeout = f.duration({ maxMs: 600_000 }).optional();
 
 /** Headers that every request sets automatically. Overriding them would break the request. */
 const headerName = f
-  .text(/^[A-Za-z0-9-]{1,100}$/, 'the name of a header', 'X-Api-Key')
+  .text(/^[A-Za-z0-9-]{1,100}$/, 'a header name', 'X-Api-Key')
   .regex(/^(?!(host|connection|content-.*|transfer-encoding|upgrade|expect|keep-alive)$)/i, {
-    error: f.issueMessage('is set by proxwarden', 'leave it out'),
+    error: f.issueMessage('is set by ProxWarden', 'remove the header'),
   });
 
 const http = f
   .strict({
-    off: f.httpCall.describe(
-      'The call that switches the node off: a URL, or a mapping with method and body.',
-    ),
-    status: f.httpStatusCall.describe('The call that reads the state back.'),
-    on: f.httpCall.optional().describe('The call that switches it on: for `fence on NODE`, a person.'),
-    auth: z
-      .enum(['basic', 'digest'])
-      .optional()
-      .describe('How user and password are shown to it. Default basic.'),
+    off: f.httpCall.describe('The request that powers the node off.'),
+    status: f.httpStatusCall.describe('The request that reads the power state.'),
+    on: f.httpCall.optional().describe('The request that powers the node on, for `proxwarden fence on`.'),
+    auth: z.enum(['basic', 'digest']).optional().describe('HTTP authentication scheme. Default basic.'),
     user: z.string().min(1).max(200).optional().describe('User for HTTP authentication.'),
-    password: f.secretRef
-      .optional()
-      .describe('Its password: env:NAME or file:PATH, never the password itself.'),
-    token: f.secretRef
-      .optional()
-      .describe('A token, as Home Assistant wants one (`Authorization: Bearer …`): env:NAME or file:PATH.'),
+    password: f.secretRef.optional().describe('Reference to the user’s password.'),
+    token: f.secretRef.optional().describe('Reference to a bearer token, for example for Home Assistant.'),
     headers: z
       .record(headerName, f.secretRef)
       .optional()
-      .describe('Other headers that hold a secret, by name: env:NAME or file:PATH.')
+      .describe('Other secret headers, each as env:NAME or file:PATH.')
       .meta({ written: [{ 'X-Api-Key': 'env:PLUG_KEY' }] }),
-    timeout: timeout.describe('How long one call may take. Default 10s.'),
+    timeout: timeout.describe('Timeout per request. Default 10s.'),
   })
   .transform(({ timeout: timeoutMs, ...given }, context): SwitchConfig => {
     if (given.token !== undefined && (given.user !== undefined || given.password !== undefined))
-      return f.refuse(context, 'stands beside a user or a password', 'keep one way to log in', ['token']);
+      return f.refuse(
+        context,
+        'cannot be combined with user or password',
+        'keep either token, or user and password',
+        ['token'],
+      );
     return { driver: 'http', ...given, timeoutMs: timeoutMs ?? HTTP_TIMEOUT_MS };
   });
 
 const controller = f.httpUrl.transform((value, context): string => {
   const url = new URL(value);
   if (url.protocol === 'https:' && url.pathname === '/' && url.search === '') return url.origin;
-  return f.refuse(context, 'is not the address of a controller', 'write https://host, nothing after it');
+  return f.refuse(context, 'is not the URL of a management controller', 'write https://host without a path');
 });
 
 const redfish = f
   .strict({
     url: controller
-      .describe('https address of the management controller (iDRAC, iLO, XCC …).')
+      .describe('https URL of the management controller.')
       .meta({ written: ['https://10.0.0.9'] }),
     system: z
       .string()
       .min(1)
       .max(200)
       .optional()
-      .describe('Id of the machine below /redfish/v1/Systems. Default: the only one.'),
-    user: z.string().min(1).max(200).describe('Its user; the role Operator is enough.'),
-    password: f.secretRef.describe('Its password: env:NAME or file:PATH, never the password itself.'),
-    tls: tls.optional().describe('How its certificate is checked.'),
-    timeout: timeout.describe('How long one question may take. Default 10s.'),
+      .describe('ID of the machine under /redfish/v1/Systems. Default: the only system.'),
+    user: z.string().min(1).max(200).describe('User name. The Operator role is sufficient.'),
+    password: f.secretRef.describe('Reference to the user’s password.'),
+    tls: tls.optional().describe('Certificate verification. Default: the system’s CAs.'),
+    timeout: timeout.describe('Timeout per request. Default 10s.'),
   })
   .transform(({ url, system, user, password, tls: how, timeout: timeoutMs }): SwitchConfig => ({
     driver: 'redfish',
@@ -87,17 +83,17 @@ const manual = f
     valid: f
       .duration({ maxMs: 86_400_000 })
       .optional()
-      .describe('How long a `fence confirm` holds. Default 30m.')
+      .describe('How long a confirmation is valid. Default 30m.')
       .meta({ written: ['30m'] }),
   })
   .transform(({ valid }): FenceConfig => ({ driver: 'manual', validMs: valid ?? MANUAL_VALID_MS }));
 
 const switchShape = {
-  http: http.optional().describe('A smart plug or the like with an HTTP API.'),
+  http: http.optional().describe('Any plug with an HTTP API.'),
   shelly: shelly.optional().describe('A Shelly plug or relay.'),
-  tasmota: tasmota.optional().describe('A plug or relay with Tasmota.'),
-  agent: agent.optional().describe('A program of the fence-agents packages: IPMI, PDUs, libvirt …'),
-  redfish: redfish.optional().describe('A management controller with Redfish.'),
+  tasmota: tasmota.optional().describe('A Tasmota plug or relay.'),
+  agent: agent.optional().describe('A ClusterLabs fence agent, for IPMI, PDUs and other devices.'),
+  redfish: redfish.optional().describe('A Redfish management controller, such as iDRAC, iLO or XCC.'),
 };
 
 /** Makes sure that a mapping names only one driver. */
@@ -110,8 +106,8 @@ function singleDriver<T>(
   if (only !== undefined && second === undefined) return only;
   return f.refuse(
     context,
-    'must name one fence driver',
-    `give exactly one of ${names.join(', ')} per list entry`,
+    'must have exactly one fence driver',
+    `set one of ${names.join(', ')} per list entry`,
   );
 }
 
@@ -130,13 +126,19 @@ const all = z
     );
     return duplicateIndex < 0
       ? { driver: 'all', of }
-      : f.refuse(context, 'names the same switch twice', 'give each power supply its own', [duplicateIndex]);
+      : f.refuse(context, 'repeats an earlier fence device', 'list a separate device for each power supply', [
+          duplicateIndex,
+        ]);
   });
 
 const fenceShape = {
   ...switchShape,
-  all: all.optional().describe('Several power supplies: off only when each of these says off.'),
-  manual: manual.optional().describe('A person says `fence confirm NODE`.'),
+  all: all
+    .optional()
+    .describe('One device per power supply. The node is fenced only when all of them report off.'),
+  manual: manual
+    .optional()
+    .describe('You confirm that the node is off with `proxwarden fence confirm NODE`.'),
 };
 
 /** Drivers without options. */

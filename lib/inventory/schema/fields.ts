@@ -84,14 +84,14 @@ export function duration(limits: { minMs?: number; maxMs?: number } = {}): z.Zod
         if (!(error instanceof ProxwardenError)) throw error;
         return refuse(context, error.message, error.hint ?? '');
       }
-      if (ms < minMs) return refuse(context, 'is too short', `at least ${formatDuration(minMs)}`);
-      if (ms > maxMs) return refuse(context, 'is too long', `at most ${formatDuration(maxMs)}`);
+      if (ms < minMs) return refuse(context, 'is too short', `set at least ${formatDuration(minMs)}`);
+      if (ms > maxMs) return refuse(context, 'is too long', `set at most ${formatDuration(maxMs)}`);
       return ms;
     });
 }
 
 export const SECRET_FIX =
-  'put the secret into a file or an environment variable, and write file:/PATH or env:NAME';
+  'move the secret to a file or an environment variable, and write file:/PATH or env:NAME';
 
 /**
  * A reference, `env:NAME` or `file:PATH` (absolute, or inside the inventory directory). Errors never quote the value,
@@ -105,9 +105,9 @@ export const secretRef = z
     if (name !== undefined) return { kind: 'env', name };
     const path = /^file:([^\n]+)$/.exec(value)?.[1];
     if (path !== undefined) return { kind: 'file', path };
-    if (value.startsWith('file:')) return refuse(context, 'names no file', 'write file:PATH');
-    if (value.startsWith('env:')) return refuse(context, "is not a variable's name", 'write env:NAME');
-    return refuse(context, 'holds a literal value where only a reference to a secret may be', SECRET_FIX);
+    if (value.startsWith('file:')) return refuse(context, 'has no path', 'write file:PATH');
+    if (value.startsWith('env:')) return refuse(context, 'is not a valid variable name', 'write env:NAME');
+    return refuse(context, 'must be a reference to a secret, not a literal value', SECRET_FIX);
   });
 
 /** An http(s) URL without credentials. */
@@ -120,9 +120,9 @@ export const httpUrl = z
   });
 
 const callShape = {
-  url: httpUrl.describe('http or https; no credentials in it.'),
+  url: httpUrl.describe('An http or https URL without credentials.'),
   method: z.enum(['GET', 'POST', 'PUT']).optional().describe('HTTP method. Default GET.'),
-  body: z.string().max(65_536).optional().describe('Sent as it is (JSON as text).'),
+  body: z.string().max(65_536).optional().describe('Request body, sent unchanged. Write JSON as a string.'),
 };
 
 /** A call to a smart plug: a URL, or a mapping with method and body. */
@@ -138,10 +138,10 @@ export const httpStatusCall = strict({
     .string()
     .min(1)
     .max(200)
-    .describe('Field of the JSON answer that tells the state; dots go deeper.'),
+    .describe('The field of the JSON response that contains the power state. Use dots for nested fields.'),
   off: z
     .union([z.string(), z.number(), z.boolean()])
-    .describe('What that field holds when the power is off.'),
+    .describe('The value of that field when the power is off.'),
 }).transform(({ field, off, ...call }) => ({ ...asCall(call), field, off }));
 
 function asCall(call: {
@@ -173,13 +173,9 @@ export const targetName = nameSchema(
 );
 export const guestName = nameSchema(
   /^[a-z0-9][a-z0-9-]{0,62}$/,
-  'the name of a guest (lower-case letters, digits, hyphens; at most 63)',
+  'a guest name (up to 63 lower-case letters, digits and hyphens)',
   'dns',
 );
 /** The id of a storage, with Proxmox VE's rules. */
-export const storageName = nameSchema(
-  /^[a-zA-Z][a-zA-Z0-9_.-]*[a-zA-Z0-9]$/,
-  'the id of a storage',
-  'local-lvm',
-);
+export const storageName = nameSchema(/^[a-zA-Z][a-zA-Z0-9_.-]*[a-zA-Z0-9]$/, 'a storage ID', 'local-lvm');
 export const vmid = count(100, 999_999_999);

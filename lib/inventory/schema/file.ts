@@ -19,7 +19,7 @@ const endpoint = z
     const parsed = parseEndpoint(value);
     return (
       parsed ??
-      f.refuse(context, 'is not an API endpoint', 'write https://host or https://host:8006, nothing after it')
+      f.refuse(context, 'is not an API endpoint', 'write https://host or https://host:8006, without a path')
     );
   });
 
@@ -29,32 +29,28 @@ const api = f.strict({
     .min(1)
     .max(32)
     .describe(
-      'https URLs of the nodes\u2019 API; list all of them, so that one that is down is not missed. Required.',
+      'API URLs of the nodes. List all nodes, so that the API stays reachable when one fails. Required.',
     )
     .meta({ written: [['https://10.0.0.11:8006', 'https://10.0.0.12:8006']] }),
   token: f.secretRef
     .optional()
-    .describe('API token (user@realm!name=uuid) as env:NAME or file:PATH, never the token itself.')
+    .describe('Reference to the API token (user@realm!name=uuid).')
     .meta({ written: ['env:PROXWARDEN_HOME_TOKEN'] }),
   user: f
-    .text(
-      /^[^\s:/!]{1,60}@[A-Za-z][A-Za-z0-9._-]*$/,
-      'a user with its realm, without the name of a token',
-      'proxwarden@pve',
-    )
+    .text(/^[^\s:/!]{1,60}@[A-Za-z][A-Za-z0-9._-]*$/, 'user@realm, without a token name', 'proxwarden@pve')
     .max(64)
     .optional()
-    .describe('Instead of a token: logs in as this user (user@realm), with password.')
+    .describe('User to log in as with a password, instead of a token.')
     .meta({ written: ['proxwarden@pve'] }),
   password: f.secretRef
     .optional()
-    .describe('Password of user: env:NAME or file:PATH, never the password itself.')
+    .describe('Reference to the user’s password.')
     .meta({ written: ['file:/etc/proxwarden/password'] }),
-  tls: tls.optional().describe("How certificates are checked. Default: the system's roots."),
+  tls: tls.optional().describe('Certificate verification. Default: the system’s CAs.'),
   timeout: f
     .duration({ maxMs: 300_000 })
     .optional()
-    .describe('How long one API request may take. Default 10s.')
+    .describe('Timeout per API request. Default 10s.')
     .meta({ written: ['10s'] }),
 });
 
@@ -62,40 +58,40 @@ const api = f.strict({
 export const InventoryFile = f.strict({
   cluster: f.clusterName
     .optional()
-    .describe('The cluster (or stand-alone node) that this file is about.')
+    .describe('Name of the cluster or stand-alone node that this file describes.')
     .meta({ written: ['home'] }),
-  api: api.optional().describe('How to reach it. In exactly one file per cluster.'),
+  api: api.optional().describe('Access to the Proxmox VE API. Set it in exactly one file per cluster.'),
   shell: shell
     .optional()
     .describe(
-      'How a root shell on its nodes is reached, for what no token may do. local: the runner is one of its nodes.',
+      'A root shell on the nodes, for operations that an API token cannot perform. Write `local` if ProxWarden runs on a node.',
     ),
   orphans: z
     .enum(['tell', 'stop'], {
       error: (issue) =>
         issue.input === 'reboot'
           ? f.issueMessage(
-              'reboot is said of a single node',
+              'reboot can only be set per node',
               'write it under nodes: { pve1: { orphans: reboot } }',
             )
           : undefined,
     })
     .optional()
     .describe(
-      'How copies are ended that run on a node without a config there. stop: lxc-stop by a root shell (needs shell:), for containers only. Default tell.',
+      'What to do about a copy that runs on a node without its config. tell: notify. stop: run lxc-stop (containers only, needs `shell`). Default tell.',
     ),
   lowerVotes: z
     .enum(['never', 'after-fence'])
     .optional()
     .describe(
-      'For two nodes without a third vote. after-fence: once the silent one is proven off, the other goes on alone, by `pvecm expected 1` (needs shell:). Default never.',
+      'For two nodes without a QDevice. after-fence: run `pvecm expected 1` on the surviving node once the other is fenced (needs `shell`). Default never.',
     ),
   canaries: z
     .array(canary)
     .max(50)
     .optional()
     .describe(
-      "Must answer if the runner's own network works: gateway, backup server. ping:host, tcp:host:port, http:URL, dns:server/name. And ups:name@host, a UPS that a NUT server knows: while it is on battery no failover begins.",
+      'Checks of the ProxWarden host’s own network, such as the gateway or the backup server. `ups:name@host` adds a NUT UPS; no failover starts while it is on battery.',
     )
     .meta({ written: [['ping:10.0.0.1', 'tcp:10.0.0.20:8007']] }),
   nodes: z
@@ -107,64 +103,62 @@ export const InventoryFile = f.strict({
             .array(fence)
             .max(10)
             .optional()
-            .describe(
-              'Ways to make the node provably off, in order: one that reads back \u201coff\u201d counts, unless another one says \u201con\u201d.',
-            ),
+            .describe('Fence methods, in order. The node is fenced if one reports off and none reports on.'),
           bridges: bridges
             .optional()
             .describe(
-              'The bridge of each network on this node, where nodes name their bridges differently. Default: a copy keeps the bridges of its backup.',
+              'The bridge of each network on this node, if bridge names differ between nodes. Default: the bridges in the backup.',
             )
             .meta({ written: [{ lan: 'vmbr1' }] }),
           orphans: z
             .enum(['tell', 'stop', 'reboot'])
             .optional()
             .describe(
-              'How copies are ended that run on this node without a config. reboot: by the API, if no other guest runs there. Default: as the cluster says.',
+              'Overrides the cluster’s `orphans` for this node. reboot: reboot the node if no other guest runs on it. Default: the cluster’s setting.',
             ),
         })
         .nullable(),
     )
     .optional()
-    .describe('What is to be known about nodes.'),
+    .describe('Per-node settings.'),
   defaults: defaults
     .optional()
-    .describe("For all guests of the cluster; in a file without api: for that file's."),
+    .describe(
+      'Settings that all guests of the cluster inherit. In a file without `api`, they apply only to that file’s guests.',
+    ),
   limits: f
     .strict({
       failoversPerRun: f
         .count(0, 100)
         .optional()
         .describe(
-          'How many automatic failovers one run may begin; all from one node that is proven off count as one. Default 3.',
+          'Maximum automatic failovers per run. All failovers from one fenced node count as one. Default 3.',
         ),
       failoversPerHour: f
         .count(0, 100)
         .optional()
         .describe(
-          'How many automatic failovers may begin within an hour; all from one node that is proven off count as one. Default 6.',
+          'Maximum automatic failovers per hour. All failovers from one fenced node count as one. Default 6.',
         ),
       restoresPerNode: f
         .count(1, 100)
         .optional()
         .describe(
-          'How many failovers to one node may be at their restore at the same time; as many more are made ready meanwhile. Default 1.',
+          'Maximum concurrent restores to one node. The same number of failovers is prepared meanwhile. Default 1.',
         ),
       restoresPerStorage: f
         .count(1, 100)
         .optional()
-        .describe(
-          'How many failovers from one storage of backups may be at their restore at the same time. Default 2.',
-        ),
+        .describe('Maximum concurrent restores from one backup storage. Default 2.'),
     })
     .optional()
-    .describe('How much may be done by itself, over all clusters.'),
+    .describe('Limits on failovers, across all clusters.'),
   pair: f
     .strict({
       nodes: z
         .array(f.clusterName)
         .length(2)
-        .describe('The two stand-alone nodes, each by the name under cluster: in its file. Required.')
+        .describe('The `cluster` names of the two stand-alone nodes. Required.')
         .meta({ written: [['pve1', 'pve2']] }),
       acceptRisk: z
         .enum(['unseen-power-on'])
@@ -175,37 +169,31 @@ export const InventoryFile = f.strict({
         .boolean()
         .optional()
         .describe(
-          'Confirms that both plugs restore their last state after a power cut. Needed for plugs that do not report this setting. Default false.',
+          'Confirms that both plugs restore their last state after a power failure. Needed for plugs that do not report this setting. Default false.',
         ),
     })
     .optional()
     .describe(
-      'Lets two stand-alone nodes, each with a plug, fail over automatically: a silent node is powered off if the other cannot reach it either.',
+      'Enables automatic failover between two stand-alone nodes with plugs. An unresponsive node is fenced only if the other node cannot reach it either.',
     ),
   keepApart: z
     .record(f.guestName, z.array(f.guestName).min(2).max(100))
     .optional()
-    .describe('Groups by name; no two guests of a group are put on the same node.')
+    .describe('Named groups of guests that must not be placed on the same node.')
     .meta({ written: [{ dns: ['dns1', 'dns2'] }] }),
-  hooks: hooks.optional().describe('For all guests of all clusters, unless they have their own.'),
-  notify: notify
-    .optional()
-    .describe(
-      'Who is told of transitions, and of what needs a person. The lists of all files hold together.',
-    ),
+  hooks: hooks.optional().describe('Hooks for all guests that do not set their own.'),
+  notify: notify.optional().describe('Notification settings. The targets of all files are combined.'),
   heartbeat: heartbeat
     .optional()
-    .describe(
-      'A dead man\u2019s switch (healthchecks.io and the like): called by check-and-failover, once a minute.',
-    ),
+    .describe('An external monitor, such as healthchecks.io, that check-and-failover calls once a minute.'),
   guests: z
     .record(f.guestName, guest)
     .optional()
-    .describe('Containers and virtual machines, by name; unique in the whole inventory.'),
+    .describe('Containers and VMs by name. Names must be unique in the inventory.'),
   containers: z
     .record(f.guestName, guest)
     .optional()
-    .describe('The same as guests: the name that older versions know, too.'),
+    .describe('Alias of `guests` that older versions also accept.'),
 });
 export type InventoryFileInput = z.output<typeof InventoryFile>;
 

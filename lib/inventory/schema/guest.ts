@@ -11,12 +11,12 @@ export const hooks = f.strict({
     .array(hook)
     .max(20)
     .optional()
-    .describe('Programs that are run before anything is changed; one that fails stops the failover.'),
+    .describe('Programs to run before a failover changes anything. If one fails, the failover is canceled.'),
   after: z
     .array(hook)
     .max(20)
     .optional()
-    .describe('Programs that are run once the copy has been verified: DNS, a load balancer, a message.'),
+    .describe('Programs to run once the copy is running, for example to update DNS.'),
 });
 
 const keepCount = f.count(0, 10_000).optional();
@@ -27,23 +27,23 @@ const keep = z.union(
     f.count(1, 10_000).transform((last) => keepPolicy({ last })),
     f
       .strict({
-        last: keepCount.describe('The newest.'),
-        hourly: keepCount.describe('The newest of each of so many hours with backups.'),
-        daily: keepCount.describe('The newest of each of so many days.'),
-        weekly: keepCount.describe('The newest of each of so many weeks.'),
-        monthly: keepCount.describe('The newest of each of so many months.'),
-        yearly: keepCount.describe('The newest of each of so many years.'),
+        last: keepCount.describe('Number of most recent backups to keep.'),
+        hourly: keepCount.describe('Number of hourly backups to keep.'),
+        daily: keepCount.describe('Number of daily backups to keep.'),
+        weekly: keepCount.describe('Number of weekly backups to keep.'),
+        monthly: keepCount.describe('Number of monthly backups to keep.'),
+        yearly: keepCount.describe('Number of yearly backups to keep.'),
       })
       .transform((given, context): RetentionPolicy => {
         const policy = keepPolicy(given);
         return Object.values(policy).some((count) => count > 0)
           ? policy
-          : f.refuse(context, 'keeps nothing', 'write keep: 3, or leave it out: then nothing is pruned');
+          : f.refuse(context, 'would keep no backups', 'write keep: 3, or remove the key to disable pruning');
       }),
   ],
   {
     error: f.issueMessage(
-      'is no number and no mapping',
+      'must be a number or a mapping',
       'write keep: 3, or keep: { last: 3, daily: 7, weekly: 4 }',
     ),
   },
@@ -58,115 +58,113 @@ const backup = f.strict({
   storage: f.storageName
     .optional()
     .describe(
-      'Name of the Proxmox storage that holds its backups (a NAS, a Proxmox Backup Server). Required for modes protect and observe.',
+      'The Proxmox VE storage that contains the guest’s backups. Required for modes protect and observe.',
     )
     .meta({ written: ['nas'] }),
   storageIn: z
     .record(f.clusterName, f.storageName)
     .optional()
-    .describe('What that very storage is called in other clusters. Default: the same.')
+    .describe('The ID of the same storage in other clusters. Default: the same ID.')
     .meta({ written: [{ office: 'nas2' }] }),
   maxAge: f
     .duration()
     .optional()
-    .describe(
-      'Its RPO: the oldest backup that may be used, and so the data loss that is accepted in advance. Older ones block a failover. Default 24h.',
-    )
+    .describe('Maximum age of a backup for failover, and so the accepted data loss (RPO). Default 24h.')
     .meta({ written: ['24h'] }),
   beforeFailover: z
     .enum(['when-source-alive', 'never'])
     .optional()
     .describe(
-      'when-source-alive: while its node lives it is stopped, backed up, and exactly that backup is used, so that nothing is lost. never: the newest usable one is used. Default when-source-alive.',
+      'when-source-alive: if the node is online, stop the guest and restore a fresh backup, so that no data is lost. never: use the newest usable backup. Default when-source-alive.',
     ),
   requireVerified: z
     .boolean()
     .optional()
-    .describe('true: only backups that a Proxmox Backup Server has verified are used. Default false.'),
+    .describe('Uses only backups that Proxmox Backup Server has verified. Default false.'),
   mode: z
     .enum(['auto', 'snapshot', 'suspend', 'stop'])
     .optional()
     .describe(
-      'How `backup NAME` makes backups. auto: snapshot where all its volumes can, else suspend. Default auto.',
+      'Mode for `proxwarden backup`. auto: snapshot if all volumes support it, otherwise suspend. Default auto.',
     ),
   keep: keep
     .optional()
     .describe(
-      'What `backup prune` keeps of the backups that ProxWarden made: a number, or a mapping as in Proxmox\u2019s prune-backups. Default: all; nothing is pruned.',
+      'Retention for `proxwarden backup prune`, which only removes backups that ProxWarden created. Default: keep all.',
     )
     .meta({ written: [3, { last: 3, daily: 7, weekly: 4 }] }),
 });
 
-const FAILOVER_DESCRIPTION = 'When and how it may be moved.';
+const FAILOVER_DESCRIPTION = 'Failover settings.';
 const failoverShape = {
   auto: z
     .boolean()
     .optional()
     .describe(
-      'true: it is failed over without asking. false: what would be done is told, and a person does it. Default false.',
+      'Enables automatic failover. If false, ProxWarden only alerts and you confirm each failover. Default false.',
     ),
   identity: z
     .enum(['new-vmid', 'same-vmid'])
     .optional()
     .describe(
-      'new-vmid: the copy gets a vmid of failover.vmids. same-vmid: it keeps its vmid, the original\u2019s config is moved aside (needs shell:); for containers only. Default new-vmid.',
+      'new-vmid: the copy gets a new vmid. same-vmid: the original’s config is moved aside and the copy keeps the vmid (containers only, needs `shell`). Default new-vmid.',
     ),
   proof: z
     .enum(['fenced', 'stopped', 'offline-accepted'])
     .optional()
     .describe(
-      'How sure it must be that the original is not running. fenced: P3, stopped: P2 or P3, offline-accepted: also P1, which risks two copies when a node is only cut off (lib/README.md). Default stopped.',
+      'Minimum proof that the original is not running. offline-accepted also accepts an unreachable node, which risks split-brain (see docs/how-it-works.md). Default stopped.',
     ),
   returnRisk: z
     .enum(['refused', 'accepted'])
     .optional()
-    .describe('accepted: the original may start by itself when its node returns. Default refused.'),
+    .describe(
+      'accepted: fail over even if the original could autostart when its node recovers. Default refused.',
+    ),
   autostart: z
     .enum(['pve', 'proxwarden'])
     .optional()
     .describe(
-      'Who starts it after a boot of its node. proxwarden: onboot is kept 0, and without ProxWarden running nothing starts it. Default pve.',
+      'What starts the guest after its node boots. proxwarden: onboot stays 0, so the guest starts only while ProxWarden is running. Default pve.',
     ),
   unseenRisk: z
     .enum(['refused', 'accepted'])
     .optional()
-    .describe(
-      "accepted: another cluster of its list that can't be seen is taken to hold no later copy. Default refused.",
-    ),
+    .describe('accepted: assume that an unreachable target cluster has no newer copy. Default refused.'),
   cooldown: f
     .duration({ minMs: 0 })
     .optional()
     .describe(
-      'After a failover there is no other automatic one for so long, unless its node is proven off. Default 1h.',
+      'Minimum time after a failover before the next automatic one, unless the guest’s node is fenced. Default 1h.',
     )
     .meta({ written: ['1h'] }),
   maxPerDay: f
     .count(1, 100)
     .optional()
-    .describe('Automatic failovers within 24 h; before one more, somebody has to say `ack`. Default 2.'),
+    .describe('Maximum automatic failovers in 24 hours. Another one requires `proxwarden ack`. Default 2.'),
   ...restoreShape,
   placement: z
     .enum(['order', 'spread'])
     .optional()
     .describe(
-      'Of the nodes that can take it: the first of the list, or the one with most memory free. Default order.',
+      'order: use the first suitable node in `nodes`. spread: use the one with the most free memory. Default order.',
     ),
   maxAttempts: f
     .count(1, 9)
     .optional()
-    .describe('How many nodes are tried, one after the other, until hands are taken off. Default 2.'),
+    .describe('Number of target nodes to try before the guest enters the error state. Default 2.'),
   verify: f
     .duration({ maxMs: 3_600_000 })
     .optional()
     .describe(
-      'How long a copy that was started has until its checks pass; longer where its last starts took longer. Default 2m.',
+      'Time for a started copy to pass its checks. Extended if the guest’s recent starts took longer. Default 2m.',
     )
     .meta({ written: ['2m'] }),
   restart: f
     .count(0, 1)
     .optional()
     .describe(
-      'How often a service that hangs on a living node is restarted in place before it is moved: 0 or 1. Default 1.',
+      'Number of restarts in place before a failed guest on an online node is failed over. Default 1.',
     ),
 };
 
@@ -176,74 +174,72 @@ const commonShape = {
     .enum(['protect', 'observe', 'off'])
     .optional()
     .describe(
-      'protect: it is failed over. observe: it is checked and told of, and nothing is ever done. off: it is ignored (what was failed over is still not run twice). Default protect.',
+      'protect: check and fail over. observe: only check and alert. off: ignore the guest, but keep its old copies stopped. Default protect.',
     ),
   priority: f
     .count(1, 10_000)
     .optional()
-    .describe(
-      'Who comes first when there is not room for all, and when ProxWarden starts several at once: 1 before 2. Default 100.',
-    ),
+    .describe('Order in which guests get capacity and are started, lowest first. Default 100.'),
   nodes: z
     .array(f.targetName)
     .max(50)
     .optional()
     .describe(
-      'Nodes that it may go to, in order, its home last; `attic/pve9` is a node of another cluster, or a stand-alone one. Required for mode protect.',
+      'Target nodes in order of preference, with the home node last. Write `cluster/node` for a node of another cluster. Required for mode protect.',
     )
     .meta({ written: [['pve2', 'pve3']] }),
   require: z
     .enum(['all', 'any'])
     .optional()
-    .describe('Whether all of its checks must pass, or any of them is enough. Default all.'),
+    .describe('Whether all checks must pass, or one is enough. Default all.'),
   interval: f
     .duration({ minMs: 1000, maxMs: 86_400_000 })
     .optional()
     .describe(
-      'How often check-and-failover is expected to run; a count moves at most once in half of it. Default 60s.',
+      'Expected time between polls. Failures and successes are counted at most once per half interval. Default 60s.',
     )
     .meta({ written: ['60s'] }),
   failureThreshold: f
     .count(1, 100)
     .optional()
-    .describe('How many runs in a row must find it unhealthy before it counts as failed. Default 3.'),
+    .describe('Consecutive failed polls before the guest counts as down. Default 3.'),
   recoveryThreshold: f
     .count(1, 100)
     .optional()
-    .describe('How many runs in a row must find it healthy before it counts as recovered. Default 2.'),
+    .describe('Consecutive successful polls before the guest counts as recovered. Default 2.'),
   rebootGrace: f
     .duration({ minMs: 0, maxMs: 86_400_000 })
     .optional()
     .describe(
-      'How long it gets to come back before it is restarted or moved: after a boot of its node, after a person has shut that down, after a power cut, and after a person has started it. Once its starts are known, it gets the time that they take. Default 15m.',
+      'Grace period after a node boot, a manual node shutdown, a power failure or a manual start of the guest. Adapts to the guest’s measured start times. Default 15m.',
     )
     .meta({ written: ['15m'] }),
   serviceGrace: f
     .duration({ minMs: 0, maxMs: 86_400_000 })
     .optional()
     .describe(
-      'Its service must have failed for so long, beside failureThreshold, before anything is done about it on a living node: what restarts comes back by itself. Default 2m with an interval of less than a minute, else 0s.',
+      'How long the checks must fail on an online node before ProxWarden acts, in addition to `failureThreshold`. Default 2m if `interval` is under 1m, otherwise 0s.',
     )
     .meta({ written: ['2m'] }),
   nodeGrace: f
     .duration({ minMs: 0, maxMs: 86_400_000 })
     .optional()
     .describe(
-      'Its node must have been silent for so long before it counts as dead: a switch that reboots, or a node that has crashed and boots again, must not cost what was written since the last backup. A fence that reads "off" ends the wait. Default 2m with an interval of less than a minute (20s for a guest with a standby), else 0s.',
+      'How long a node must be unresponsive to count as failed, so that a reboot causes no failover. Ends early if a fence device reports off. Default 2m (20s with a standby) if `interval` is under 1m, otherwise 0s.',
     )
     .meta({ written: ['2m'] }),
   cleanup: z
     .union([z.literal('never'), f.duration({ minMs: 7 * 86_400_000 })], {
-      error: f.issueMessage('is neither never nor a time', 'write cleanup: 7d, or cleanup: never'),
+      error: f.issueMessage('must be never or a duration', 'write cleanup: 7d, or cleanup: never'),
     })
     .optional()
     .describe(
-      'When its copy has lived for so long (at least 7d), check-and-failover deletes the older copies that hold nothing of their own: stopped by a move, backed up whole, not touched since. Default never.',
+      'Deletes old copies once the current copy is this old (at least 7d). Applies only to copies that a move stopped and fully backed up, and that are unchanged since. Default never.',
     )
     .meta({ written: ['7d', 'never'] }),
   ...drillAndStandbyShape,
-  backup: backup.optional().describe('Which backups are used, made and kept.'),
-  hooks: hooks.optional().describe('Its own programs; a list that is given here replaces the inherited one.'),
+  backup: backup.optional().describe('Backup settings.'),
+  hooks: hooks.optional().describe('The guest’s hooks. Each list replaces the inherited one.'),
 };
 
 const mac = f
@@ -261,35 +257,33 @@ export const defaults = f.strict({
 
 /** A guest entry as written. */
 export const guest = f.strict({
-  vmid: f.vmid
-    .describe('The vmid of the original; unique in its cluster. Required.')
-    .meta({ written: [101] }),
+  vmid: f.vmid.describe('The vmid of the original. Required.').meta({ written: [101] }),
   ...commonShape,
   checks: z
     .array(check)
     .max(50)
     .optional()
     .describe(
-      'What must answer, from this machine and at the guest\u2019s own address. Required for modes protect and observe.',
+      'Health checks, run from the ProxWarden host against the guest’s own address. Required for modes protect and observe.',
     ),
   needs: z
     .array(f.guestName)
     .max(20)
     .optional()
     .describe(
-      'Names of guests that must answer before this one starts, such as its database. It waits for them for 30 minutes at most. While one of them is down, it is neither restarted nor moved on a living node.',
+      'Guests that must be healthy before this one starts; it waits up to 30 minutes. While one of them is down, this guest is not restarted or moved off an online node.',
     )
     .meta({ written: [['db']] }),
   home: f.nodeName
     .optional()
-    .describe('The node that `failback` moves it to. Default: that of its original.')
+    .describe('The node that `proxwarden failback` moves the guest to. Default: the original’s node.')
     .meta({ written: ['pve1'] }),
   macs: z
     .array(mac)
     .max(32)
     .optional()
     .describe(
-      'MAC addresses by which its backups are known, whatever their vmid; for a VM without a virtual NIC, its smbios1 UUID. Default: as last seen in its config.',
+      'MAC addresses that identify the guest’s backups under any vmid. For a VM without a NIC, use its smbios1 UUID. Default: from the guest’s config.',
     )
     .meta({ written: [['BC:24:11:00:00:01']] }),
   failover: f
@@ -301,7 +295,7 @@ export const guest = f.strict({
         .max(100)
         .optional()
         .describe(
-          'vmids that its copies get, in turn. Those that are taken are passed over. After them, and without a list, come 1000000 + vmid, 2000000 + vmid … (899 in all).',
+          'vmids for copies, in order; those in use are skipped. After the list come 1000000 + vmid, 2000000 + vmid and so on (899 in all).',
         )
         .meta({ written: [[1101, 2101]] }),
     })

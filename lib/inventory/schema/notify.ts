@@ -34,11 +34,9 @@ const ntfy = z.union([
   f
     .strict({
       url: urlOrRef
-        .describe('Server and topic: https://ntfy.sh/my-topic.')
-        .meta({ written: ['https://ntfy.sh/a-topic-that-nobody-guesses'] }),
-      token: f.secretRef
-        .optional()
-        .describe('Access token, if the topic is protected: env:NAME or file:PATH.'),
+        .describe('URL of the topic, or a reference to it.')
+        .meta({ written: ['https://ntfy.sh/my-secret-topic'] }),
+      token: f.secretRef.optional().describe('Reference to the access token of a protected topic.'),
       tls: serverTls,
     })
     .transform(({ url, token, tls }, context): NotifyChannel => ({
@@ -51,12 +49,12 @@ const ntfy = z.union([
 
 const telegram = f
   .strict({
-    token: f.secretRef.describe('Token of the bot: env:NAME or file:PATH.'),
+    token: f.secretRef.describe('Reference to the bot token.'),
     chat: z
       .union([z.string().min(1).max(100), z.int().transform(String)])
-      .describe('Id of the chat, or @channel.')
+      .describe('Chat ID, or @channel.')
       .meta({ written: ['@my-channel'] }),
-    url: f.httpUrl.optional().describe('A Bot API server of your own. Default https://api.telegram.org.'),
+    url: f.httpUrl.optional().describe('URL of the Bot API server. Default https://api.telegram.org.'),
     tls: serverTls,
   })
   .transform(({ token, chat, url = 'https://api.telegram.org/', tls }, context): NotifyChannel => ({
@@ -69,10 +67,8 @@ const telegram = f
 
 const gotify = f
   .strict({
-    url: f.httpUrl
-      .describe('The server: https://push.example.org.')
-      .meta({ written: ['https://push.example.org'] }),
-    token: f.secretRef.describe('Token of the application: env:NAME or file:PATH.'),
+    url: f.httpUrl.describe('URL of the server.').meta({ written: ['https://push.example.org'] }),
+    token: f.secretRef.describe('Reference to the application token.'),
     tls: serverTls,
   })
   .transform(({ url, token, tls }, context): NotifyChannel => ({
@@ -85,29 +81,29 @@ const gotify = f
 const header = z
   .string()
   .max(4096)
-  .regex(/^[^\r\n]*$/, { error: f.issueMessage('holds a line break', 'write one line') });
+  .regex(/^[^\r\n]*$/, { error: f.issueMessage('contains a line break', 'write one line') });
 
 const webhook = z.union([
   urlOrRef.transform((url): NotifyChannel => ({ kind: 'webhook', url, method: 'POST', headers: {} })),
   f
     .strict({
-      url: urlOrRef.describe('http or https, or a reference: env:NAME or file:PATH.'),
+      url: urlOrRef.describe('An http or https URL, or a reference to one.'),
       method: z.enum(['POST', 'PUT']).optional().describe('HTTP method. Default POST.'),
       headers: z
         .record(
-          f.text(/^[A-Za-z0-9-]{1,100}$/, 'the name of a header', 'Authorization'),
+          f.text(/^[A-Za-z0-9-]{1,100}$/, 'a header name', 'Authorization'),
           header.transform((value): string | ReturnType<typeof f.secretRef.parse> =>
             REFERENCE.test(value) ? f.secretRef.parse(value) : value,
           ),
         )
         .optional()
-        .describe('By name; a value may be a reference: env:NAME or file:PATH.'),
+        .describe('Request headers. A value may be env:NAME or file:PATH.'),
       body: z
         .string()
         .max(65_536)
         .optional()
         .describe(
-          'What is sent, with {{title}}, {{text}}, {{topic}}, {{urgency}}, {{containers}}, {{at}}, {{url}} filled in. Default: all of it as JSON.',
+          'Body template with the placeholders {{title}}, {{text}}, {{topic}}, {{urgency}}, {{containers}}, {{at}} and {{url}}. Default: all fields as JSON.',
         ),
       tls: serverTls,
     })
@@ -125,7 +121,7 @@ const address = z
   .string()
   .max(320)
   .regex(/^[^\s@<>,;:"]+@[^\s@<>,;:"]+$/, {
-    error: f.issueMessage('is not an e-mail address', 'write name@example.org'),
+    error: f.issueMessage('is not an email address', 'write name@example.org'),
   });
 
 const SERVER = /^(smtps?):\/\/([^/:@\s]+|\[[0-9A-Fa-f:.]+\])(?::(\d{1,5}))?\/?$/;
@@ -141,37 +137,40 @@ const email = f
         if (scheme === undefined || host === undefined || number < 1 || number > 65_535)
           return f.refuse(
             context,
-            'is not a mail server',
-            'write smtp://host:587 (STARTTLS) or smtps://host:465, without a login',
+            'is not an SMTP URL',
+            'write smtp://host:587 (STARTTLS) or smtps://host:465, without credentials',
           );
         return { host: host.replace(/^\[|\]$/g, ''), port: number, tls: scheme === 'smtps' };
       })
-      .describe('The mail server: smtp:// (STARTTLS is needed) or smtps://. Required.')
+      .describe('The mail server, as smtp:// (STARTTLS, port 587) or smtps:// (port 465). Required.')
       .meta({ written: ['smtp://mail.example.org:587'] }),
     plaintext: z
       .boolean()
       .optional()
       .describe(
-        'true: without encryption to a mail server on this very machine, and to another one if it offers no STARTTLS. Default false.',
+        'Sends unencrypted to a server on the ProxWarden host, or to one that offers no STARTTLS. Default false.',
       ),
     tls: serverTls,
-    user: z.string().min(1).max(320).optional().describe('Login, if it wants one.'),
-    password: f.secretRef.optional().describe('env:NAME or file:PATH, never the password itself.'),
-    from: address.describe('Address of the sender. Required.').meta({ written: ['proxwarden@example.org'] }),
+    user: z.string().min(1).max(320).optional().describe('SMTP user name.'),
+    password: f.secretRef.optional().describe('Reference to the SMTP password.'),
+    from: address.describe('Sender address. Required.').meta({ written: ['proxwarden@example.org'] }),
     to: z
       .union([address.transform((recipient) => [recipient]), z.array(address).min(1).max(50)])
-      .describe('Who gets it: one address, or a list. Required.')
+      .describe('Recipient addresses. Required.')
       .meta({ written: ['me@example.org'] }),
   })
   .transform(({ server, user, password, plaintext = false, tls, ...rest }, context): NotifyChannel => {
     if ((user === undefined) !== (password === undefined))
-      return f.refuse(context, 'has a user or a password, and not both', 'give both, or none', [
-        user === undefined ? 'password' : 'user',
-      ]);
+      return f.refuse(
+        context,
+        user === undefined ? 'requires user' : 'requires password',
+        'set both user and password, or neither',
+        [user === undefined ? 'password' : 'user'],
+      );
     if (plaintext && user !== undefined)
-      return f.refuse(context, 'would send the password in the clear', 'leave plaintext out', ['plaintext']);
+      return f.refuse(context, 'would send the password unencrypted', 'remove plaintext', ['plaintext']);
     if (plaintext && tls !== undefined)
-      return f.refuse(context, 'stands beside plaintext', 'leave plaintext out: tls is enough', ['tls']);
+      return f.refuse(context, 'cannot be combined with plaintext', 'remove plaintext', ['tls']);
     return {
       kind: 'email',
       server: { ...server, plaintext },
@@ -190,23 +189,23 @@ function chatWebhook(kind: 'slack' | 'discord') {
  * The key of each channel in an entry of `notify.to`. A kind of NotifyChannel that is missing here does not compile.
  */
 const CHANNELS = {
-  email: email.optional().describe('A mail by SMTP.'),
-  ntfy: ntfy.optional().describe('ntfy: server and topic, or a mapping with url and token.'),
+  email: email.optional().describe('Email over SMTP.'),
+  ntfy: ntfy.optional().describe('An ntfy topic.'),
   slack: chatWebhook('slack')
     .optional()
-    .describe('URL of an incoming webhook, as env:NAME or file:PATH.')
+    .describe('Reference to the URL of a Slack incoming webhook.')
     .meta({ written: ['env:SLACK_WEBHOOK'] }),
   discord: chatWebhook('discord')
     .optional()
-    .describe('URL of a webhook, as env:NAME or file:PATH.')
+    .describe('Reference to the URL of a Discord webhook.')
     .meta({ written: ['file:/etc/proxwarden/discord'] }),
-  telegram: telegram.optional().describe('A bot of Telegram.'),
+  telegram: telegram.optional().describe('A Telegram bot.'),
   gotify: gotify.optional().describe('A Gotify server.'),
   webhook: webhook.optional().describe('Any other HTTP service.'),
   exec: hook
     .transform((program): NotifyChannel => ({ kind: 'exec', ...program }))
     .optional()
-    .describe('A program of the inventory folder; it gets the message as JSON on stdin.'),
+    .describe('A program that receives the notification as JSON on standard input.'),
 } satisfies Record<NotifyChannel['kind'], z.ZodType<NotifyChannel | undefined>>;
 
 const KINDS = z.object(CHANNELS).keyof().options;
@@ -217,12 +216,8 @@ const target = f
     name: f
       .text(/^[a-z0-9][a-z0-9-]{0,62}$/, 'a name (lower-case letters, digits, hyphens)', 'phone')
       .optional()
-      .describe('How `notify test` and `status` call it. Default: its kind.'),
-    when: z
-      .array(z.enum(TOPICS))
-      .min(1)
-      .optional()
-      .describe(`What it is told: of ${TOPICS.join(', ')}. Default: all.`),
+      .describe('Name of the target in `notify test` and `status`. Default: its type.'),
+    when: z.array(z.enum(TOPICS)).min(1).optional().describe('Topics to send to this target. Default: all.'),
   })
   .meta({ oneOf: KINDS.map((kind) => ({ required: [kind] })) })
   .transform((given, context): NotifyTarget => {
@@ -231,18 +226,14 @@ const target = f
     if (via === undefined || vias.length > 1)
       return f.refuse(
         context,
-        via === undefined ? 'says no way to tell anybody' : 'holds more than one way',
-        `give exactly one of ${KINDS.join(', ')} per list entry`,
+        via === undefined ? 'has no target type' : 'has more than one target type',
+        `set exactly one of ${KINDS.join(', ')} per list entry`,
       );
     return { name: given.name ?? via.kind, topics: given.when ?? TOPICS, via };
   });
 
 export const notify = f.strict({
-  to: z
-    .array(target)
-    .max(20)
-    .optional()
-    .describe('Who is told, and how: each entry is one way, and says optionally when.'),
+  to: z.array(target).max(20).optional().describe('Notification targets, one per entry.'),
   statusPage: f.httpUrl
     .refine((url) => url.length <= 500, {
       error: f.issueMessage('is too long', 'use at most 500 characters'),
@@ -254,7 +245,7 @@ export const notify = f.strict({
     .duration({ minMs: 60_000 })
     .optional()
     .describe(
-      'While a person is needed, it is said again this often. Default: after 4h, then less and less often, at least once a day.',
+      'Reminder interval while action is required. Default: 4h, 8h and 16h after the first alert, then at least daily.',
     )
     .meta({ written: ['4h'] }),
 });
@@ -263,7 +254,7 @@ export const notify = f.strict({
 export const heartbeat = f
   .strict({
     url: urlOrRef
-      .describe('As healthchecks.io shows it (/fail is added), or the push URL of a monitor of Uptime Kuma.')
+      .describe('A healthchecks.io ping URL (/fail is appended on failure) or an Uptime Kuma push URL.')
       .meta({ written: ['https://hc-ping.com/your-uuid'] }),
     tls: serverTls,
   })

@@ -22,8 +22,8 @@ const storages = z
     rootfs === undefined
       ? f.refuse(
           context,
-          'names no storage for the root disk',
-          'add rootfs: NAME; mount points that are not named go there, too',
+          'has no storage for the root disk',
+          'add rootfs: NAME; unlisted mount points also use that storage',
         )
       : { rootfs, mounts },
   );
@@ -36,25 +36,23 @@ const restoreStorage = z.union([
 export const restoreShape = {
   restoreStorage: restoreStorage
     .optional()
-    .describe(
-      'Storage for the disks of the copy, or { rootfs: NAME, mp0: NAME, … }. Required for mode protect.',
-    )
+    .describe('Storage for the copy’s disks, or one storage per mount point. Required for mode protect.')
     .meta({ written: ['local-lvm', { rootfs: 'local-lvm', mp0: 'big' }] }),
   restoreStorageIn: z
     .record(f.clusterName, restoreStorage)
     .optional()
-    .describe('The same for copies in other clusters: { office: local-zfs }. Default: the same storage.')
+    .describe('Overrides `restoreStorage` per cluster.')
     .meta({ written: [{ office: 'local-zfs' }] }),
   restoreStorageOn: z
     .record(f.targetName, restoreStorage)
     .optional()
-    .describe('The same for copies on single nodes: { pve2: local-zfs }. Default: the same storage.')
+    .describe('Overrides `restoreStorage` per node.')
     .meta({ written: [{ pve2: 'local-zfs' }] }),
   restoreVia: z
     .enum(['api', 'shell'])
     .optional()
     .describe(
-      'shell: pct restore as root on the target, for what a token cannot restore (needs shell:); for containers only. Default api.',
+      'shell: run `pct restore` as root, for settings that a token cannot restore (containers only, needs `shell`). Default api.',
     ),
   acceptLoss: z
     .array(
@@ -69,7 +67,7 @@ export const restoreShape = {
     .max(256)
     .optional()
     .describe(
-      'What no backup holds and a copy may do without: mount points, disks, devices passed through, exclude-path. Default none.',
+      'Mount points, disks, passed-through devices or exclude-path that no backup contains and that a copy may lack. Default none.',
     )
     .meta({ written: [['mp1']] }),
 };
@@ -77,14 +75,14 @@ export const restoreShape = {
 /** The bridges of one node, by the name of their network. */
 export const bridges = z
   .record(
-    f.text(/^[a-z][a-z0-9-]{0,31}$/, 'the name of a network (lower-case letters, digits, hyphens)', 'lan'),
-    f.text(/^[a-zA-Z][\w.-]{0,14}$/, 'the name of a bridge or vnet', 'vmbr1'),
+    f.text(/^[a-z][a-z0-9-]{0,31}$/, 'a network name (lower-case letters, digits, hyphens)', 'lan'),
+    f.text(/^[a-zA-Z][\w.-]{0,14}$/, 'a bridge or vnet name', 'vmbr1'),
   )
   .transform((named, context): Readonly<Record<string, string>> => {
     const twice = Object.values(named).find((bridge, index, all) => all.indexOf(bridge) !== index);
     return twice === undefined
       ? named
-      : f.refuse(context, `gives ${twice} to two networks`, 'name each bridge once');
+      : f.refuse(context, `assigns ${twice} to two networks`, 'list each bridge once');
   });
 
 const absolute = (what: string, example: string): z.ZodString =>
@@ -93,24 +91,26 @@ const absolute = (what: string, example: string): z.ZodString =>
 const ssh = f
   .strict({
     user: f
-      .text(/^[a-z_][a-z0-9_-]{0,31}$/, 'a user', 'root')
+      .text(/^[a-z_][a-z0-9_-]{0,31}$/, 'a user name', 'root')
       .optional()
-      .describe('User on the nodes, who must be able to run pct. Default root.'),
-    port: f.count(1, 65_535).optional().describe('Port of sshd. Default 22.'),
+      .describe('SSH user, who must be able to run pct. Default root.'),
+    port: f.count(1, 65_535).optional().describe('SSH port. Default 22.'),
     key: z
       .string()
       .regex(/^file:\/[^\n\0]+$/, {
         error: f.issueMessage(
-          'must be file: and an absolute path',
+          'must be file:PATH with an absolute path',
           'for example file:/etc/proxwarden/id_ed25519',
         ),
       })
       .optional()
-      .describe('Private key as file:PATH, without a passphrase. Default: what ssh takes by itself.')
+      .describe('Private key without a passphrase, as file:PATH. Default: ssh’s own keys.')
       .meta({ written: ['file:/etc/proxwarden/id_ed25519'] }),
-    knownHosts: absolute('a file on the runner', '/etc/proxwarden/known_hosts')
+    knownHosts: absolute('a file on the ProxWarden host', '/etc/proxwarden/known_hosts')
       .optional()
-      .describe("The nodes' host keys; an unknown or another key is refused. Default: ssh's own files.")
+      .describe(
+        'File with the nodes’ host keys. Unknown or changed keys are rejected. Default: ssh’s own files.',
+      )
       .meta({ written: ['/etc/proxwarden/known_hosts'] }),
   })
   .transform(({ user, port, key, knownHosts }): ShellConfig => ({
@@ -128,6 +128,6 @@ export const shell = z.union([
     .text(/^local$/, 'local, or { ssh: { … } }', 'shell: local')
     .transform((): ShellConfig => ({ kind: 'local' })),
   f
-    .strict({ ssh: ssh.describe('How ssh reaches them; it never asks for anything.') })
+    .strict({ ssh: ssh.describe('SSH settings. The login must work without prompts.') })
     .transform(({ ssh: config }): ShellConfig => config),
 ]);

@@ -38,7 +38,7 @@ export function createRotation(options: {
   const { cluster, endpoints, send, clock } = options;
   const [first] = endpoints;
   if (first === undefined)
-    throw new InputError(`cluster ${cluster} has no API endpoint: give at least one in api.endpoints`);
+    throw new InputError(`cluster ${cluster} has no API endpoint; add at least one to api.endpoints`);
   let used = first;
   const unresponsiveSince = new Map<string, number>();
 
@@ -128,7 +128,7 @@ function combined(cluster: string, call: Call, failures: readonly RequestError[]
   if (second === undefined) return only;
   const reasons = failures.map((failure) => failure.message.slice(`${call.what}: `.length));
   return new RequestError(
-    `${call.what}: no endpoint${clusterSuffix(cluster)} answers — ${reasons.join('; ')}`,
+    `${call.what}: no endpoint${clusterSuffix(cluster)} responds — ${reasons.join('; ')}`,
     {
       failure: only.failure,
       outcome: failures.every((failure) => failure.outcome === 'not-sent') ? 'not-sent' : 'unknown',

@@ -130,11 +130,11 @@ export function describeNetworkError(error: unknown): { kind: 'network' | 'tls' 
     return { kind: known.kind ?? 'network', text: known.text };
   const text = firstLine(messageOf(error));
   if (/before secure TLS connection/.test(text))
-    return { kind: 'network', text: 'the connection was closed in the TLS handshake' };
+    return { kind: 'network', text: 'the connection was closed during the TLS handshake' };
   const [, odd] = /^Response does not match the HTTP\/1\.1 protocol \((.*)\)$/.exec(text) ?? [];
-  if (odd !== undefined) return { kind: 'network', text: `it does not speak HTTP as it should (${odd})` };
+  if (odd !== undefined) return { kind: 'network', text: `invalid HTTP response (${odd})` };
   if (/wrong version number|packet length too long/i.test(text))
-    return { kind: 'tls', text: 'it does not speak TLS (HTTPS) on that port' };
+    return { kind: 'tls', text: 'the port does not use TLS (HTTPS)' };
   // OpenSSL's own line: error:NUMBER:library:function:reason:file:line.
   const [, reason] = /\berror:[0-9A-F]+:[^:]*:[^:]*:([^:]+)/.exec(text) ?? [];
   if (reason !== undefined) return { kind: 'tls', text: `the TLS handshake failed (${reason})` };
@@ -165,17 +165,17 @@ const NETWORK: Readonly<Record<string, { text: string; kind?: 'timeout' }>> = {
   ECONNRESET: { text: 'connection lost' },
   EPIPE: { text: 'connection lost' },
   UND_ERR_SOCKET: { text: 'connection lost' },
-  UND_ERR_RES_CONTENT_LENGTH_MISMATCH: { text: 'the answer was cut short' },
-  UND_ERR_HEADERS_OVERFLOW: { text: 'the answer has too many headers' },
-  ENOTFOUND: { text: 'its name cannot be resolved' },
-  EAI_AGAIN: { text: 'its name cannot be resolved at the moment' },
+  UND_ERR_RES_CONTENT_LENGTH_MISMATCH: { text: 'the response was truncated' },
+  UND_ERR_HEADERS_OVERFLOW: { text: 'the response has too many headers' },
+  ENOTFOUND: { text: 'the host name cannot be resolved' },
+  EAI_AGAIN: { text: 'temporary failure in name resolution' },
   EHOSTUNREACH: { text: 'no route to host' },
   ENETUNREACH: { text: 'network unreachable' },
   EHOSTDOWN: { text: 'host is down' },
   ETIMEDOUT: { text: 'connection timed out', kind: 'timeout' },
   UND_ERR_CONNECT_TIMEOUT: { text: 'connection timed out', kind: 'timeout' },
-  UND_ERR_HEADERS_TIMEOUT: { text: 'no answer in time', kind: 'timeout' },
-  UND_ERR_BODY_TIMEOUT: { text: 'the answer stopped midway', kind: 'timeout' },
+  UND_ERR_HEADERS_TIMEOUT: { text: 'no response in time', kind: 'timeout' },
+  UND_ERR_BODY_TIMEOUT: { text: 'the response stalled', kind: 'timeout' },
 };
 
 /** The codes of an error, of the errors that it collects (several addresses of one name), and of its cause. */

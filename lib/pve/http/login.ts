@@ -26,7 +26,7 @@ export function identityOf(cluster: string, credentials: PveCredentials): string
   if (credentials.kind === 'password') return credentials.user;
   if (!isToken(credentials.token))
     throw new InputError(`the API token${clusterSuffix(cluster)} is not of the form user@realm!name=secret`, {
-      hint: 'for example proxwarden@pve!cli=00000000-0000-…; `pveum user token add` shows it once, when it is made',
+      hint: 'for example proxwarden@pve!cli=00000000-0000-…; `pveum user token add` shows the secret only when it creates the token',
     });
   return credentials.token.slice(0, credentials.token.indexOf('='));
 }

@@ -36,15 +36,15 @@ export function explainResponse(response: ErrorResponse): Explanation {
     return { ...peerFailure(response), outcome, failure: 'answer' };
   if (response.status >= 300 && response.status < 400)
     return {
-      message: `${response.what}: ${response.endpoint}${clusterSuffix(response.cluster)} answers with a redirect (${response.status}), which a Proxmox VE API does not do over HTTPS`,
-      hint: 'give the API itself in the inventory: https://HOST:8006',
+      message: `${response.what}: ${response.endpoint}${clusterSuffix(response.cluster)} responds with a redirect (${response.status}), which the Proxmox VE API never does over HTTPS`,
+      hint: 'set api.endpoints to the nodes’ own URLs (https://HOST:8006)',
       outcome,
       failure: 'answer',
     };
   if (response.status >= 502 && response.status <= 504)
     return {
-      message: `${response.what}: ${response.endpoint}${clusterSuffix(response.cluster)} answers ${`${response.status} ${response.raw}`.trim()}, which comes from something in front of the API`,
-      hint: 'give the nodes themselves as endpoints, not a proxy or load balancer',
+      message: `${response.what}: ${response.endpoint}${clusterSuffix(response.cluster)} responds with ${`${response.status} ${response.raw}`.trim()}, which comes from a proxy in front of the API`,
+      hint: 'list the nodes in api.endpoints, not a proxy or load balancer',
       outcome,
       failure: 'answer',
     };
@@ -61,12 +61,12 @@ function unauthorised({ cluster, who, raw }: ErrorResponse): { message: string; 
   const serverText = raw === '' ? '401' : raw;
   if (!isTokenId(who))
     return {
-      message: `the API${clusterSuffix(cluster)} refuses the ticket of ${who} (${serverText}): it was got with the right password, so the user may have been disabled since, or the clocks of the nodes differ`,
-      hint: 'the next call logs in anew; `timedatectl` on each node shows its clock',
+      message: `the API${clusterSuffix(cluster)} rejects the ticket of ${who} (${serverText}) although the login succeeded; the user may have been disabled since, or the nodes’ clocks differ`,
+      hint: 'compare the clocks with `timedatectl` on each node; the next request logs in again',
     };
   return {
-    message: `the API${clusterSuffix(cluster)} refuses the token (${serverText}): check that ${who} exists, is not expired or disabled, and that its secret is the one given`,
-    hint: `pveum user token list ${who.split('!')[0] ?? who}`,
+    message: `the API${clusterSuffix(cluster)} rejects the token (${serverText}); check that ${who} exists, is not expired or disabled, and that the secret is correct`,
+    hint: `run \`pveum user token list ${who.split('!')[0] ?? who}\` on a node`,
   };
 }
 
@@ -77,7 +77,8 @@ function isTokenId(who: string): boolean {
 /**
  * The privileges for test copies and standbys depend on the Proxmox VE version: `init` grants only those that exist.
  */
-const COPY_PRIVILEGES_HINT = '`proxwarden init --rights` gives it what it needs for copies';
+const COPY_PRIVILEGES_HINT =
+  'run `proxwarden init --rights` to grant the privileges for test restores and standbys';
 
 /** The message for a 403. Most responses name the missing privilege; some only report that one is missing. */
 function forbidden({ cluster, who, what, raw }: ErrorResponse): {
@@ -86,14 +87,14 @@ function forbidden({ cluster, who, what, raw }: ErrorResponse): {
 } {
   if (raw.includes(`pool '${DRILL_POOL}' does not exist`))
     return {
-      message: `${what}: there is no pool for test copies in cluster ${cluster}`,
+      message: `${what}: cluster ${cluster} has no pool for test restores`,
       hint: COPY_PRIVILEGES_HINT,
     };
   const lacking = missingPrivilegeText(raw, who);
   if (lacking !== null) return { message: `${what}: ${lacking}`, hint: undefined };
   return {
-    message: `${what}: ${isTokenId(who) ? 'token' : 'user'} ${who}${clusterSuffix(cluster)} is not allowed to do that (${raw === '' ? '403' : raw})`,
-    hint: '`proxwarden init --print` shows what it needs',
+    message: `${what}: ${isTokenId(who) ? 'token' : 'user'} ${who}${clusterSuffix(cluster)} lacks a required privilege (${raw === '' ? '403' : raw})`,
+    hint: 'run `proxwarden init --print` to see the required privileges',
   };
 }
 
@@ -121,20 +122,20 @@ function peerFailure({ what, endpoint, node, status, raw }: ErrorResponse): {
   message: string;
   hint: string | undefined;
 } {
-  const who = node === null ? 'the node that it is for' : `node ${node}`;
-  const there = node === null ? 'there' : `on ${node}`;
+  const who = node === null ? 'the destination node' : `node ${node}`;
+  const there = node === null ? 'on that node' : `on ${node}`;
   if (isPeerCertificateError(status, raw))
     return {
       message: `${what}: ${endpoint} does not trust the certificate of ${who} (${status} ${raw})`,
-      hint: `\`pvecm updatecerts --force && systemctl restart pveproxy\` ${there}`,
+      hint: `run \`pvecm updatecerts --force && systemctl restart pveproxy\` ${there}`,
     };
-  const how = status === 595 ? `cannot reach ${who}` : `reached ${who}, which then gave no answer`;
-  const restart = `if ${who} is up, \`systemctl restart pvedaemon pveproxy\` there`;
+  const how = status === 595 ? `cannot reach ${who}` : `reached ${who}, but got no response`;
+  const restart = `if ${who} is online, run \`systemctl restart pvedaemon pveproxy\` on it`;
   return {
     message: `${what}: ${endpoint} ${how} (${status}${raw === '' ? '' : ` ${raw}`})`,
     hint:
       status === 596
-        ? `${restart}; if that does not help, \`pvecm updatecerts\` on both`
+        ? `${restart}; if that does not help, run \`pvecm updatecerts\` on both nodes`
         : raw === 'Connection refused'
           ? restart
           : undefined,

@@ -113,7 +113,7 @@ export function createTicketLogin(
       if (reply.NeedTFA || /^PVE:!?tfa/.test(reply.ticket ?? '')) throw secondFactor(cluster, user);
       const { ticket: value, CSRFPreventionToken: csrf } = reply;
       if (value === undefined || csrf === undefined)
-        throw new RequestError(`login as ${user}: the answer of ${endpoint} holds no ticket`, {
+        throw new RequestError(`login as ${user}: the response of ${endpoint} contains no ticket`, {
           failure: 'answer',
           outcome: 'refused',
         });
@@ -182,10 +182,10 @@ export function createTicketLogin(
     const fail = (message: string, failure: RequestError['failure'], hint?: string): RequestError =>
       new RequestError(message, { failure, outcome: 'not-sent', login: true, hint, cause: error });
     if (signal?.aborted === true)
-      return fail(`${call.what}: given up (${abortReason(signal).message})`, 'aborted');
+      return fail(`${call.what}: aborted (${abortReason(signal).message})`, 'aborted');
     if (error instanceof DeadlineError)
       return fail(
-        `${call.what}: login as ${user}: ${endpoint}${clusterSuffix(cluster)} gave no ticket within ${formatDuration(limitMs)}`,
+        `${call.what}: login as ${user}: ${endpoint}${clusterSuffix(cluster)} returned no ticket within ${formatDuration(limitMs)}`,
         'timeout',
       );
     if (!(error instanceof RequestError)) return error;
@@ -238,13 +238,13 @@ function isRefusal(error: unknown): error is RequestError {
 function wrongPassword(cluster: string, user: string, error: RequestError): RequestError {
   const said = error.raw === '' ? '401' : error.raw;
   return new RequestError(
-    `the API${clusterSuffix(cluster)} refuses the password of ${user} (${said}): check that the user exists in that realm, is not expired or disabled, and that the password is the one given`,
+    `the API${clusterSuffix(cluster)} rejects the password of ${user} (${said}); check that the user exists in that realm, is not expired or disabled, and that the password is correct`,
     {
       failure: 'auth',
       outcome: 'refused',
       status: 401,
       raw: error.raw,
-      hint: `pveum user list, and pveum passwd ${user} (realm pam: passwd on the node)`,
+      hint: `check \`pveum user list\`; reset the password with \`pveum passwd ${user}\` (realm pam: \`passwd\` on the node)`,
     },
   );
 }
@@ -264,11 +264,11 @@ export function isSecondFactor(error: unknown): boolean {
 
 function secondFactor(cluster: string, user: string): RequestError {
   return new SecondFactorError(
-    `user ${user}${clusterSuffix(cluster)} logs in with a second factor (TFA), which nobody is there to give`,
+    `user ${user}${clusterSuffix(cluster)} requires a second factor (TFA), which cannot be entered in an unattended run`,
     {
       failure: 'auth',
       outcome: 'refused',
-      hint: `use an API token: pveum user token add ${user} proxwarden --privsep 0, and api.token in the inventory`,
+      hint: `create an API token with \`pveum user token add ${user} proxwarden --privsep 0\`, and set api.token in the inventory`,
     },
   );
 }

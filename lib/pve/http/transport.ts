@@ -141,7 +141,7 @@ export function createTransport(options: TransportOptions): Transport {
     let answer: RawResponse;
     try {
       answer = await waitingFor(
-        `${call.node ?? new URL(endpoint).host.replace(/:8006$/, '')} to answer`,
+        `${call.node ?? new URL(endpoint).host.replace(/:8006$/, '')} to respond`,
         withDeadline(runtime.clock, timeoutMs, callOptions.signal, (signal) =>
           exchange(endpoint, call, callOptions.headers ?? {}, signal, () => {
             sent = true;
@@ -154,7 +154,7 @@ export function createTransport(options: TransportOptions): Transport {
       const outcome = sent && !neverConnected(error) ? 'unknown' : 'not-sent';
       if (callOptions.signal?.aborted === true) {
         const why = redact(abortReason(callOptions.signal).message);
-        throw new RequestError(`${call.what}: given up (${why})`, {
+        throw new RequestError(`${call.what}: aborted (${why})`, {
           failure: 'aborted',
           outcome,
           cause: error,
@@ -168,7 +168,7 @@ export function createTransport(options: TransportOptions): Transport {
       );
       const api = `${endpoint}${clusterSuffix(cluster)}`;
       const sentence =
-        outcome === 'unknown' ? `${api} gave no complete answer: ${text}` : `cannot reach ${api}: ${text}`;
+        outcome === 'unknown' ? `no complete response from ${api}: ${text}` : `cannot reach ${api}: ${text}`;
       throw new RequestError(`${call.what}: ${sentence}`, {
         failure: trouble.kind,
         outcome,
@@ -194,29 +194,25 @@ export function createTransport(options: TransportOptions): Transport {
       throw new RequestError(message, { ...rest, raw, status: answer.status });
     }
     const unusable = (why: string): RequestError =>
-      new RequestError(
-        `${call.what}: the answer of ${endpoint}${clusterSuffix(cluster)} cannot be used: ${why}`,
-        {
-          failure: 'answer',
-          // The server returned 200, so the call may well have been carried out.
-          outcome: 'unknown',
-          status: answer.status,
-          hint: 'check that this endpoint is a Proxmox VE API (https://HOST:8006)',
-        },
-      );
-    if (answer.status !== 200)
-      throw unusable(`its status is ${answer.status}, which a Proxmox VE never gives`);
-    if (answer.body === null) throw unusable(`it is larger than ${MAX_RESPONSE_BYTES / 1024 / 1024} MiB`);
+      new RequestError(`${call.what}: the response from ${endpoint}${clusterSuffix(cluster)} ${why}`, {
+        failure: 'answer',
+        // The server returned 200, so the call may well have been carried out.
+        outcome: 'unknown',
+        status: answer.status,
+        hint: 'check that this endpoint is a Proxmox VE API (https://HOST:8006)',
+      });
+    if (answer.status !== 200) throw unusable(`has status ${answer.status}, which Proxmox VE never returns`);
+    if (answer.body === null) throw unusable(`is larger than ${MAX_RESPONSE_BYTES / 1024 / 1024} MiB`);
     if (answer.encoding !== '' && answer.encoding !== 'identity')
-      throw unusable(`it is compressed (${plainText(answer.encoding, 20)}), which nobody asked for`);
+      throw unusable(`is compressed (${plainText(answer.encoding, 20)}), which was not requested`);
     if (!/\bjson\b/i.test(answer.contentType))
-      throw unusable(`it is ${describeType(answer)}, not JSON, so this is not a Proxmox VE API`);
+      throw unusable(`is ${describeType(answer)}, not JSON, so this is not a Proxmox VE API`);
     const parsed = parseJson(answer.body);
-    if (parsed === undefined) throw unusable('its JSON is cut or broken');
+    if (parsed === undefined) throw unusable('is truncated or invalid JSON');
     const envelope = Envelope.safeParse(parsed);
-    if (!envelope.success) throw unusable('it has no "data", so this is not a Proxmox VE API');
+    if (!envelope.success) throw unusable('has no "data" field, so this is not a Proxmox VE API');
     const reply = readReply(schema, envelope.data.data);
-    if (!reply.ok) throw unusable(sanitize(`it is not as expected — ${reply.problem}`));
+    if (!reply.ok) throw unusable(sanitize(`has an unexpected format — ${reply.problem}`));
     for (const row of reply.skipped)
       skipped.add(sanitize(`${call.what}: skipped an unreadable row (${row})`));
     return reply.data;
@@ -234,7 +230,7 @@ export function createTransport(options: TransportOptions): Transport {
 }
 
 const TLS_HINT =
-  'compare the fingerprint or CA in the inventory with `pvenode cert info` on that node; nothing was sent to it';
+  'compare the fingerprint or CA in the inventory with `pvenode cert info` on that node; no request was sent';
 
 /** PVE's form encoding: booleans are 1 and 0. */
 function encode(params: NonNullable<Call['params']>): string {
@@ -277,7 +273,7 @@ function serverMessage({ reason, body }: RawResponse): string {
 
 function describeType({ contentType, body }: RawResponse): string {
   if (/html/i.test(contentType) || /^\s*<(!doctype|html)/i.test(body ?? '')) return 'a web page';
-  return contentType === '' ? 'without a content type' : `of type ${plainText(contentType, 60)}`;
+  return contentType === '' ? 'of unknown type' : `of type ${plainText(contentType, 60)}`;
 }
 
 function parseJson(text: string): unknown {

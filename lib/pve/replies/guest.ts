@@ -228,7 +228,7 @@ export function backupViews(
  */
 function withoutManifest({ volid, size }: { volid: string; size: number }): string | null {
   return isPbsSnapshot(volid) && size <= 1
-    ? 'it has no manifest yet: it is being written, or its writer was cut off'
+    ? 'the backup has no manifest, because it is still being written or was interrupted'
     : null;
 }
 

@@ -18,16 +18,16 @@ export const NO_PROGRESS: LogProgress = { phase: null, waiting: false, percent: 
 
 const PHASES: readonly (readonly [RegExp, string])[] = [
   [/^INFO: trying to get global lock/, 'waiting for another backup on the node'],
-  [/^INFO: got global lock/, 'it is its turn'],
-  [/^INFO: stopping virtual guest/, 'stopping it'],
+  [/^INFO: got global lock/, 'starting the backup'],
+  [/^INFO: stopping virtual guest/, 'stopping the guest'],
   [/^INFO: starting first sync /, 'first sync'],
   [/^INFO: suspending guest/, 'suspended'],
   [/^INFO: starting final sync /, 'suspended, final sync'],
   [/^INFO: creating (Proxmox Backup Server|vzdump) archive /, 'writing the archive'],
   [/^INFO: Total bytes written: /, 'archive written'],
-  [/^INFO: restarting vm/, 'starting it again'],
+  [/^INFO: restarting vm/, 'restarting the guest'],
   [/^recovering backed-up configuration /, 'reading the configuration'],
-  [/^Formatting |^Creating filesystem /, 'making the disk'],
+  [/^Formatting |^Creating filesystem /, 'creating the disk'],
   [/^(extracting archive|restoring) '/, 'extracting'],
   [/^merging backed-up and given configuration/, 'archive extracted'],
 ];

@@ -36,10 +36,10 @@ export function isOn(written: string | undefined): boolean {
 export const nodeName = named(/^[a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?$/);
 export const storageId = named(/^[a-zA-Z][a-zA-Z0-9_.-]{0,98}[a-zA-Z0-9]$/);
 /** A UPID. */
-export const taskId = z.string().refine((upid) => parseUpid(upid) !== null, { error: 'is no UPID' });
+export const taskId = z.string().refine((upid) => parseUpid(upid) !== null, { error: 'is not a UPID' });
 
 function named(pattern: RegExp) {
   return text.refine((name) => pattern.test(name) && !isReserved(name), {
-    error: 'is no name that it can have',
+    error: 'is not a valid name',
   });
 }

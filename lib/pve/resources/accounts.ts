@@ -93,8 +93,8 @@ export function createAccounts({ read, write }: Pick<EndpointRotation, 'read' | 
       ...(remove ? { delete: true } : {}),
     };
     const what = remove
-      ? `taking ${role} on ${entry.path} from ${who}`
-      : `giving ${who} ${role} on ${entry.path}`;
+      ? `revoking ${role} on ${entry.path} from ${who}`
+      : `granting ${role} on ${entry.path} to ${who}`;
     return send(call('PUT', what, path('access', 'acl'), params), options);
   };
 
@@ -140,12 +140,12 @@ export function createAccounts({ read, write }: Pick<EndpointRotation, 'read' | 
       return reply.flatMap(({ members }) => members.flatMap(({ vmid }) => vmid ?? []));
     },
     async tasks(options) {
-      const request = getCall('reading the cluster’s list of tasks', null, '/cluster/tasks');
+      const request = getCall('reading the cluster’s task list', null, '/cluster/tasks');
       return taskEntries(await read(request, TasksReply, options), '');
     },
     addRole: (role, privileges, options) =>
       send(
-        call('POST', `making the role ${role}`, path('access', 'roles'), {
+        call('POST', `creating the role ${role}`, path('access', 'roles'), {
           roleid: role,
           privs: privileges.join(','),
         }),
@@ -161,16 +161,19 @@ export function createAccounts({ read, write }: Pick<EndpointRotation, 'read' | 
       ),
     addUser: (user, comment, options) =>
       send(
-        call('POST', `making the user ${user}`, path('access', 'users'), { userid: user, comment }),
+        call('POST', `creating the user ${user}`, path('access', 'users'), { userid: user, comment }),
         options,
       ),
     async addToken(user, name, comment, options) {
       const apiPath = path('access', 'users', user, 'token', name);
-      const request = call('POST', `making the token ${user}!${name}`, apiPath, { privsep: false, comment });
+      const request = call('POST', `creating the token ${user}!${name}`, apiPath, {
+        privsep: false,
+        comment,
+      });
       return (await write(request, TokenReply, options)).value;
     },
     addPool: (pool, comment, options) =>
-      send(call('POST', `making the pool ${pool}`, path('pools'), { poolid: pool, comment }), options),
+      send(call('POST', `creating the pool ${pool}`, path('pools'), { poolid: pool, comment }), options),
     grant: (entry, options) => changeAcl(entry, false, options),
     revoke: (entry, options) => changeAcl(entry, true, options),
     removeRole: (role, options) =>
@@ -184,7 +187,7 @@ export function createAccounts({ read, write }: Pick<EndpointRotation, 'read' | 
       ),
     leavePool: (poolid, vmid, options) =>
       send(
-        call('PUT', `taking guest ${vmid} out of the pool ${poolid}`, path('pools'), {
+        call('PUT', `removing guest ${vmid} from the pool ${poolid}`, path('pools'), {
           poolid,
           vms: vmid,
           delete: true,
@@ -196,7 +199,7 @@ export function createAccounts({ read, write }: Pick<EndpointRotation, 'read' | 
     setBackupJob: ({ id, isNew, params }, options) =>
       send(
         isNew
-          ? call('POST', `making the backup job ${id}`, path('cluster', 'backup'), { id, ...params })
+          ? call('POST', `creating the backup job ${id}`, path('cluster', 'backup'), { id, ...params })
           : call('PUT', `changing the backup job ${id}`, path('cluster', 'backup', id), params),
         options,
       ),

@@ -58,10 +58,10 @@ export function agentMethods({ read, write }: Pick<EndpointRotation, 'read' | 'w
   return {
     async ping(node, vmid, options) {
       // The ping changes nothing, so it may be retried on any endpoint.
-      await read(call('asking', ['POST', 'ping'], [node, vmid]), z.unknown(), options);
+      await read(call('pinging', ['POST', 'ping'], [node, vmid]), z.unknown(), options);
     },
     async run(node, vmid, command, options) {
-      const request = call('running a program by', ['POST', 'exec'], [node, vmid], { command });
+      const request = call('running a program through', ['POST', 'exec'], [node, vmid], { command });
       try {
         return (await write(request, StartedReply, options)).pid;
       } catch (error) {
@@ -70,7 +70,7 @@ export function agentMethods({ read, write }: Pick<EndpointRotation, 'read' | 'w
       }
     },
     async execStatus(node, vmid, pid, options) {
-      const request = call('reading the end of a program by', ['GET', 'exec-status'], [node, vmid], { pid });
+      const request = call('reading a program’s result from', ['GET', 'exec-status'], [node, vmid], { pid });
       const reply = await write(request, EndedReply, options);
       return reply.exited
         ? {

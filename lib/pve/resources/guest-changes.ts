@@ -36,7 +36,7 @@ export function guestChangeMethods(
       const answer = await write(call, z.union([z.literal('OK'), UpidReply]), options);
       if (answer !== 'OK') return answer;
       throw new RequestError(
-        `vzdump of ${guestLabel(guest)} asked of ${node} made no backup: it is not on that node`,
+        `vzdump of ${guestLabel(guest)} on ${node} created no backup, because the guest is not on that node`,
         { failure: 'answer', outcome: 'refused', status: 200, raw: 'OK' },
       );
     },

@@ -85,7 +85,7 @@ export interface Inspection extends HardwareInspection {
 export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendTo' | 'read'>): Inspection {
   async function guestsOf(id: string, options?: CallOptions): Promise<BackupJob['guests']> {
     const call = getCall(
-      `reading what backup job ${id} covers`,
+      `reading the guests of backup job ${id}`,
       null,
       path('cluster', 'backup', id, 'included_volumes'),
     );
@@ -124,7 +124,7 @@ export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendT
       return (await read(call, VersionReply, options)).version;
     },
     async bootedAt(node, options) {
-      const status = getCall(`reading how long ${node} has run`, node, path('nodes', node, 'status'));
+      const status = getCall(`reading the uptime of ${node}`, node, path('nodes', node, 'status'));
       const time = getCall(`reading the clock of ${node}`, node, path('nodes', node, 'time'));
       const [{ uptime }, now] = await Promise.all([
         read(status, schemas.UptimeReply, options),
@@ -156,7 +156,7 @@ export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendT
       return (await read(call, schemas.MachineTypesReply, options)).map(({ id }) => id);
     },
     async processorFlags(node, options) {
-      const call = getCall(`reading the processor of ${node}`, node, path('nodes', node, 'status'));
+      const call = getCall(`reading the CPU of ${node}`, node, path('nodes', node, 'status'));
       return (await read(call, schemas.ProcessorReply, options)).cpuinfo.flags.split(/\s+/);
     },
     async excludedPaths(node, storage, options) {
@@ -196,7 +196,7 @@ export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendT
       return { expires: expire === 0 ? null : expire * 1000, separated: privsep };
     },
     async backupJobs(options) {
-      const call = getCall('reading the scheduled backups', null, '/cluster/backup');
+      const call = getCall('reading the backup jobs', null, '/cluster/backup');
       const jobs = await read(call, schemas.BackupJobsReply, options);
       return Promise.all(
         jobs.map(async (job) => ({

@@ -66,7 +66,7 @@ export function nodeMethods(
       }
     },
     async nodeAnswers(node, options = {}) {
-      const call = getCall(`asking whether ${node} answers`, node, path('nodes', node, 'status'));
+      const call = getCall(`checking whether ${node} responds`, node, path('nodes', node, 'status'));
       try {
         const limits = { ...options, timeoutMs: options.timeoutMs ?? NODE_ANSWERS_MS };
         await send(rotation.current(), call, NodeStatusReply, limits);
@@ -90,7 +90,7 @@ export function nodeMethods(
           'verify-certificates': 0,
         },
       );
-      const status = getCall(`asking whether ${node} answers`, node, path('nodes', node, 'status'));
+      const status = getCall(`checking whether ${node} responds`, node, path('nodes', node, 'status'));
       const ask = (call: Call, timeoutMs: number): Promise<unknown> =>
         send(rotation.current(), call, z.unknown(), { signal, timeoutMs });
       try {
@@ -125,7 +125,7 @@ export function nodeMethods(
       const network = getCall(`reading the bridges of ${node}`, node, path('nodes', node, 'network'), {
         type: 'any_bridge',
       });
-      const status = getCall(`reading the processor of ${node}`, node, path('nodes', node, 'status'));
+      const status = getCall(`reading the CPU of ${node}`, node, path('nodes', node, 'status'));
       const [bridges, kernel] = await Promise.all([
         read(network, NetworkReply, options),
         read(status, NodeMachineReply, options),

@@ -20,7 +20,7 @@ export function powerTaskMethods(
 ): Methods {
   return {
     async powerTasks(callOptions) {
-      const call = getCall('reading the cluster’s list of tasks', null, '/cluster/tasks');
+      const call = getCall('reading the cluster’s task list', null, '/cluster/tasks');
       return powerTasksFrom(taskEntries(await read(call, TasksReply, callOptions), self), alone);
     },
     async nodePowerTasks(node, callOptions) {

@@ -154,7 +154,7 @@ export function createSurvey({ read }: Pick<EndpointRotation, 'read'>): Survey {
     },
 
     async storageServers(options) {
-      const call = getCall('reading the definitions of the storages', null, '/storage');
+      const call = getCall('reading the storage definitions', null, '/storage');
       const reply = await read(call, StorageDefinitionsReply, options);
       return reply.flatMap(({ storage, type, server }) =>
         server === undefined ? [] : [{ storage, type, server }],

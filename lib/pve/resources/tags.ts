@@ -27,7 +27,7 @@ export async function readTagAccess(
   { read }: Pick<EndpointRotation, 'read'>,
   options?: CallOptions,
 ): Promise<TagAccess> {
-  const call = getCall('reading who may set which tags', null, '/cluster/options');
+  const call = getCall('reading the tag permissions', null, '/cluster/options');
   const reply = await read(call, OptionsReply, options);
   const { 'user-allow': allow = 'free', 'user-allow-list': list = [] } = reply['user-tag-access'] ?? {};
   const registered = reply['registered-tags'];

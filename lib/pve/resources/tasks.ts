@@ -69,6 +69,6 @@ export function taskMethods(
 
 function nodeOf(upid: string): string {
   const parsed = parseUpid(upid);
-  if (parsed === null) throw new InputError(`${JSON.stringify(upid)} is not a task's UPID`);
+  if (parsed === null) throw new InputError(`${JSON.stringify(upid)} is not a UPID`);
   return parsed.node;
 }
