@@ -1,4 +1,5 @@
 /** Writes the reference of every key as Markdown, from the JSON Schema of the inventory. */
+import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 
 export interface Node {
@@ -6,6 +7,7 @@ export interface Node {
   readonly examples?: readonly unknown[] | undefined;
   readonly type?: string | readonly string[] | undefined;
   readonly enum?: readonly unknown[] | undefined;
+  readonly const?: unknown;
   readonly pattern?: string | undefined;
   readonly minimum?: number | undefined;
   readonly maximum?: number | undefined;
@@ -22,6 +24,7 @@ export const Node: z.ZodType<Node> = z.lazy(() =>
     examples: z.array(z.unknown()).optional(),
     type: z.union([z.string(), z.array(z.string())]).optional(),
     enum: z.array(z.unknown()).optional(),
+    const: z.unknown().optional(),
     pattern: z.string().optional(),
     minimum: z.number().optional(),
     maximum: z.number().optional(),
@@ -36,40 +39,53 @@ export const Node: z.ZodType<Node> = z.lazy(() =>
 /** Placeholders for keys that are names. */
 const NAMES: Readonly<Record<string, string>> = { guests: 'NAME', nodes: 'NODE' };
 
-/** Writes a section for each mapping, in the order of reading. A mapping that has been described already only gets a link. */
-export function reference(root: Node): string {
-  // Hooks, checks and the like may be in several places.
-  const known = new Map<string, string>();
-  const blocks = [section('A file', [table(root)])];
-  const visit = (node: Node, path: string): void => {
-    for (const [key, child] of Object.entries(node.properties ?? {})) {
-      const at = path === '' ? key : `${path}.${key}`;
-      // Keys that it shares with a container are described there.
-      if (at === 'defaults') {
-        blocks.push(section('`defaults`', [inherited(child, root)]));
-        continue;
-      }
-      for (const [place, mapping] of mappings(child, at)) {
-        const content = JSON.stringify([mapping.properties, mapping.required]);
-        const same = known.get(content);
-        known.set(content, same ?? place);
-        const about = child.description ?? '';
-        blocks.push(
-          section(`\`${place}\``, [
-            about,
-            same === undefined ? table(mapping) : `As [\`${same}\`](#${anchor(same)}).`,
-          ]),
-        );
-        if (same === undefined) visit(mapping, place);
-      }
-    }
-  };
-  visit(root, '');
-  return blocks.join('\n\n');
+/** Top-level keys whose sections come first, so that a shared mapping is described where it is used most. */
+const FIRST = ['api', 'guests', 'defaults', 'nodes'];
+
+/** The path of the section that describes a mapping, by the mapping's `identity`. */
+type Places = ReadonlyMap<string, string>;
+
+function identity({ properties, required }: Node): string {
+  return JSON.stringify([properties, required]);
 }
 
-function section(title: string, parts: readonly string[]): string {
-  return [`### ${title}`, ...parts.filter((part) => part !== '')].join('\n\n');
+/** Writes one section for each distinct mapping. Every key that accepts the mapping links to that section. */
+export function reference(root: Node): string {
+  const sections: (readonly [place: string, node: Node])[] = [];
+  const places = new Map<string, string>();
+  const visit = (key: string, node: Node): void => {
+    for (const [place, mapping] of mappings(node, key)) {
+      if (places.has(identity(mapping))) continue;
+      places.set(identity(mapping), place);
+      sections.push([place, mapping]);
+      if (place === 'defaults') continue;
+      for (const [name, child] of Object.entries(mapping.properties ?? {})) visit(`${place}.${name}`, child);
+    }
+  };
+  const { properties = {} } = root;
+  for (const key of new Set([...FIRST, ...Object.keys(properties)])) visit(key, properties[key] ?? {});
+  const body = (place: string, node: Node): string => {
+    if (place === 'defaults') return inherited(node, root);
+    const [outer] =
+      sections.find(([at, other]) => place.startsWith(`${at}.`) && hasKeysOf(other, node)) ?? [];
+    if (outer === undefined) return table(node, places);
+    const keys = Object.keys(node.properties ?? {}).map((key) => `\`${key}\``);
+    return `Accepts ${keys.join(', ')}, as described under [\`${outer}\`](#${anchor(outer)}).`;
+  };
+  return [
+    `## Top level\n\n${table(root, places)}`,
+    ...sections.map(([place, node]) => {
+      const isNested = place.replace(/\.(NAME|NODE)/, '').includes('.');
+      return `${isNested ? '###' : '##'} \`${place}\`\n\n${body(place, node)}`;
+    }),
+  ].join('\n\n');
+}
+
+/** Whether `outer` has every key of `inner`, with the same definition. */
+function hasKeysOf(outer: Node, inner: Node): boolean {
+  return Object.entries(inner.properties ?? {}).every(([key, node]) =>
+    isDeepStrictEqual(outer.properties?.[key], node),
+  );
 }
 
 /** The anchor that GitHub makes from a heading. */
@@ -92,35 +108,42 @@ function mappings(node: Node, at: string): (readonly [place: string, node: Node]
   return node.properties === undefined ? inner : [[at, node], ...inner];
 }
 
-/** Describes `defaults` by its difference to a container, so that this sentence stays true. */
+/** Describes `defaults` by its difference from a guest. */
 function inherited(defaults: Node, { properties = {} }: Node): string {
   const guests = properties['guests']?.additionalProperties;
-  const container = typeof guests === 'object' ? guests : {};
+  const guest = typeof guests === 'object' ? guests : {};
   const lacking = (a: Node, b: Node, path = ''): string[] =>
     Object.entries(a.properties ?? {}).flatMap(([key, child]) => {
       const other = b.properties?.[key];
       return other === undefined ? [`\`${path}${key}\``] : lacking(child, other, `${path}${key}.`);
     });
-  return `${defaults.description ?? ''} All keys of [\`guests.NAME\`](#guestsname) but ${lacking(container, defaults).join(', ')}.`;
+  return `Accepts all keys of [\`guests.NAME\`](#guestsname) except ${lacking(guest, defaults).join(', ')}.`;
 }
 
-function table({ properties = {}, required = [] }: Node): string {
+function table({ properties = {}, required = [] }: Node, places: Places): string {
   const rows = Object.entries(properties).map(([key, node]) => {
-    const { what, otherwise } = said(node, required.includes(key));
-    return [`\`${key}\``, valueOf(node), otherwise, what, (node.examples ?? []).map(example).join('<br>')];
+    const { what, otherwise } = splitDescription(node, required.includes(key));
+    const value = valueOf(node, places);
+    const examples = (node.examples ?? [])
+      .map(example)
+      .filter((text) => text !== otherwise && text !== value);
+    const text = what.replaceAll(/[\w-]+(?=: )/g, (word) =>
+      node.enum?.includes(word) === true ? `\`${word}\`` : word,
+    );
+    return [
+      `\`${key}\``,
+      value,
+      otherwise,
+      examples.length === 0 ? text : `${text} Example: ${examples.join(' or ')}`,
+    ];
   });
-  if (rows.length === 0) return '';
-  return [
-    ['key', 'value', 'default', 'what it is', 'for example'],
-    ['---', '---', '---', '---', '---'],
-    ...rows,
-  ]
-    .map((cells) => `| ${cells.join(' | ').replaceAll(/ +/g, ' ')} |`)
+  return [['Key', 'Value', 'Default', 'Description'], ['---', '---', '---', '---'], ...rows]
+    .map((cells) => `| ${cells.join(' | ')} |`.replaceAll(/ +/g, ' '))
     .join('\n');
 }
 
-/** Ends a description with the rule for a missing key: `Default 24h.`, `Required for mode protect.` */
-export function said(
+/** Splits off the last sentence if it says what applies without the key: `Default 24h.`, `Required for mode protect.` */
+export function splitDescription(
   { description = '', enum: values = [] }: Node,
   isRequired: boolean,
 ): { readonly what: string; readonly otherwise: string } {
@@ -130,7 +153,7 @@ export function said(
     word === undefined
       ? isRequired
         ? '**required**'
-        : '–'
+        : ''
       : word === 'Required'
         ? `**required** ${rest}`.trim()
         : values.includes(rest)
@@ -139,12 +162,12 @@ export function said(
   return { what: what.replaceAll('|', '\\|'), otherwise };
 }
 
-/** A value as it is written; a sentence as a sentence. */
+/** Formats a literal value as code, and leaves prose as it is. */
 function quoted(text: string): string {
   return /^[\w./:+-]+$/.test(text) && !['none', 'all'].includes(text) ? `\`${text}\`` : text;
 }
 
-function valueOf(node: Node): string {
+function valueOf(node: Node, places: Places): string {
   const {
     enum: values,
     pattern,
@@ -156,25 +179,26 @@ function valueOf(node: Node): string {
     minimum,
     maximum,
   } = node;
-  if (anyOf !== undefined) return [...new Set(anyOf.map(valueOf))].join(' or ');
+  if (anyOf !== undefined)
+    return [...new Set(anyOf.filter((one) => one.type !== 'null').map((one) => valueOf(one, places)))].join(
+      ' or ',
+    );
+  if (node.const !== undefined) return example(node.const);
   if (values !== undefined) return values.map((value) => `\`${String(value)}\``).join(', ');
-  if (items !== undefined) return `list of ${plural(valueOf(items))}`;
-  if (properties !== undefined) return 'mapping';
-  if (typeof additionalProperties === 'object') return 'mapping by name';
+  if (items !== undefined) return `list of ${valueOf(items, places)}`;
+  if (properties !== undefined) return `[mapping](#${anchor(places.get(identity(node)) ?? '')})`;
+  if (typeof additionalProperties === 'object')
+    return mappings(additionalProperties, '').length === 0
+      ? 'mapping'
+      : `${valueOf(additionalProperties, places)} per name`;
   if (pattern?.includes('(ms|s|m|h|d)') === true) return 'duration';
-  if (pattern?.startsWith('^(env:') === true) return '`env:NAME` or `file:PATH`';
-  if (type === 'boolean') return '`true`, `false`';
+  if (pattern?.startsWith('^(env:') === true) return 'secret';
+  if (type === 'boolean') return 'boolean';
   if (type === 'integer' || type === 'number')
     return minimum === undefined || maximum === undefined || maximum > 1_000_000_000
       ? 'number'
       : `number (${minimum}–${maximum})`;
   return Array.isArray(type) ? type.join(' or ') : 'text';
-}
-
-function plural(value: string): string {
-  return value === 'mapping'
-    ? 'mappings'
-    : value.replaceAll('mapping', 'mappings').replaceAll('text ', 'texts ');
 }
 
 /** Writes a value as YAML on one line. */
