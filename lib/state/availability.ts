@@ -72,8 +72,8 @@ function fileOf<T>(dir: string, date: string, schema: z.ZodType<T>): DurableJson
   return new DurableJson(join(dir, 'days', `${date}.json`), {
     schema,
     version: 1,
-    what: 'summary of a day',
-    advice: 'move it away: the figures of that day are lost, all else goes on',
+    what: 'daily statistics file',
+    advice: 'move the file away; only the statistics of that day are lost',
     indent: 0,
   });
 }
@@ -101,7 +101,7 @@ function pruneDays(dir: string, now: number): void {
     for (const [name, date] of filesIn(folder))
       if (date < oldest) rmSync(join(folder, name), { force: true });
   } catch (error) {
-    throw fileFailure(folder, `tidy up ${folder}`, error);
+    throw fileFailure(folder, `clean up ${folder}`, error);
   }
   removeStaleTempFiles(folder, now);
 }

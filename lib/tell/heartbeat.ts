@@ -35,11 +35,11 @@ type Beat = 'done' | 'fail';
  * if `base` is not a URL.
  */
 function callOf(base: string, what: Beat): { readonly url: string; readonly method: 'GET' | 'POST' } {
-  if (!URL.canParse(base)) throw new FailedError('its secret holds no http(s) URL');
+  if (!URL.canParse(base)) throw new FailedError('the secret does not contain an http(s) URL');
   const url = new URL(base);
   if (/\/api\/push\/[^/]+\/?$/.test(url.pathname)) {
     url.searchParams.set('status', what === 'fail' ? 'down' : 'up');
-    if (what === 'fail') url.searchParams.set('msg', 'the run of ProxWarden failed');
+    if (what === 'fail') url.searchParams.set('msg', 'the ProxWarden run failed');
     return { url: url.href, method: 'GET' };
   }
   const path = url.pathname.replace(/\/$/, '');
@@ -97,7 +97,7 @@ export function createHeartbeat({ listener, folder, runtime, signal }: Options):
         });
         if (answer.statusCode >= 300) {
           await answer.body.dump();
-          return `it answers ${answer.statusCode}`;
+          return `HTTP ${answer.statusCode}`;
         }
         let text = '';
         for await (const chunk of answer.body) {
@@ -106,7 +106,7 @@ export function createHeartbeat({ listener, folder, runtime, signal }: Options):
         }
         return errorInResponse(text);
       });
-      return await waitingFor(`${new URL(url).host} to take the heartbeat`, pending);
+      return await waitingFor(`${new URL(url).host} to accept the heartbeat`, pending);
     } catch (error) {
       return withCertificateHint(messageOf(error));
     }
@@ -138,7 +138,7 @@ export function createHeartbeat({ listener, folder, runtime, signal }: Options):
     },
     async end() {
       await last;
-      return lastError === null ? null : `the heartbeat was not heard: ${lastError}`;
+      return lastError === null ? null : `cannot send the heartbeat: ${lastError}`;
     },
   };
 }

@@ -15,13 +15,13 @@ const Refusal = z.looseObject({
 /** The error in the body of a response with a success status, or null if none is recognized. */
 export function errorInResponse(text: string): string | null {
   const [, why] = /^\s*OK \(([^()]{1,100})\)\s*$/i.exec(text) ?? [];
-  if (why === 'not found') return 'its address is unknown there ("OK (not found)"); copy it once more';
-  if (why !== undefined) return `it answers "OK (${plainText(why)})"`;
+  if (why === 'not found') return 'the service does not know this URL ("OK (not found)"); copy the URL again';
+  if (why !== undefined) return `the service responded "OK (${plainText(why)})"`;
   if (!/^\s*\{/.test(text)) return null;
   try {
     const body = Refusal.safeParse(JSON.parse(text)).data;
     if (body === undefined) return null;
-    return `it answers "${plainText(body.msg ?? body.error ?? body.description ?? 'ok: false', 200)}"`;
+    return `the service responded "${plainText(body.msg ?? body.error ?? body.description ?? 'ok: false', 200)}"`;
   } catch {
     return null;
   }

@@ -104,7 +104,7 @@ function hasKnownCause(
 type OutageRecord = Pick<GuestState, 'outages'>;
 
 /**
- * Describes repeated outages (`down 5 times within the last hour, for 9 min in all`); null: they are not worth
+ * Describes repeated outages (`down 5 times in the last hour, 9 min in total`); null: they are not worth
  * reporting. `known`: they have been reported before.
  */
 export function repeatedOutagesText(
@@ -130,7 +130,7 @@ function reachesThreshold(outageList: readonly Outage[], least: typeof ALERT_THR
 }
 
 function outagesText(outageList: readonly Outage[]): string {
-  return `down ${outageList.length === 1 ? 'once' : `${outageList.length} times`} within the last hour, for ${formatDuration(totalMs(outageList))} in all`;
+  return `down ${outageList.length === 1 ? 'once' : `${outageList.length} times`} in the last hour, ${formatDuration(totalMs(outageList))} in total`;
 }
 
 function totalMs(outageList: readonly Outage[]): number {

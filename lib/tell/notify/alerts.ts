@@ -73,7 +73,7 @@ function guestAlerts(result: RunResult, inventory: Inventory, now: number): Aler
     return {
       key: `container ${container}`,
       container,
-      title: `${container} needs you`,
+      title: `${container} requires action`,
       ...all[0],
       text: all.map(({ text }) => text).join('; '),
       ...(next === undefined ? {} : { next }),
@@ -86,8 +86,8 @@ function guestAlerts(result: RunResult, inventory: Inventory, now: number): Aler
           {
             key: `stopped-by-hand ${container}`,
             container,
-            title: `${container} is stopped by hand`,
-            text: `it is left alone until somebody starts it: ${stoppedByHand}`,
+            title: `${container} was stopped manually`,
+            text: `ProxWarden takes no action until the guest is started again (${stoppedByHand})`,
             delayMs: DAY_MS,
             reminderMs: DAY_MS,
           },
@@ -119,16 +119,16 @@ function flappingAlerts({ containers, needs }: RunResult['state'], now: number):
   return Object.entries(containers).flatMap(([container, record]) => {
     const key = `again ${container}`;
     const text = repeatedOutagesText(record, Object.hasOwn(needs, key), now);
-    const next = `\`proxwarden history ${container}\` and the logs of its node say more`;
+    const next = `check \`proxwarden history ${container}\` and the logs of the guest's node`;
     return text === null
       ? []
-      : [{ key, container, title: `${container} goes down again and again`, text, next, reminderMs: DAY_MS }];
+      : [{ key, container, title: `${container} is failing repeatedly`, text, next, reminderMs: DAY_MS }];
   });
 }
 
 /** The alert for a guest in the error state, which lasts until `ack`. */
 export function errorStateReason(guest: string, error: GuestState['error']): Pick<Alert, 'text' | 'next'> {
-  return { text: error?.reason ?? '', next: `mend that, then type \`proxwarden ack ${guest}\`` };
+  return { text: error?.reason ?? '', next: `fix the cause, then run \`proxwarden ack ${guest}\`` };
 }
 
 /** Why a decision is blocked, without gate names and proof levels, which only `decide --explain` shows. */
@@ -183,12 +183,12 @@ function visibilityAlerts({ state, problems: all, decisions, observation }: RunR
   const texts = [
     ...(state.inconclusive === null || isExplained
       ? []
-      : ["ProxWarden can't see your services: see to the network of the machine that it runs on"]),
+      : ['no service is reachable; check the network of the ProxWarden host']),
     ...problems.map(({ text }) => text),
   ];
   const next = problems.find((problem) => problem.next !== undefined)?.next;
   const blind = state.inconclusive !== null || problems.some(({ kind }) => kind === 'sight');
-  const title = blind ? "ProxWarden can't look after your services" : 'ProxWarden needs you';
+  const title = blind ? 'ProxWarden cannot monitor your guests' : 'ProxWarden requires action';
   return texts.length === 0
     ? []
     : [
@@ -217,9 +217,9 @@ function poweredOffAlerts({ state }: RunResult, inventory: Pick<Inventory, 'clus
             {
               key: `off ${place}`,
               container: null,
-              title: `node ${node} is off`,
-              text: 'its power was cut after it had died',
-              next: `see why it died, then ${powerOnAdvice(inventory, { cluster, node })}`,
+              title: `node ${node} is powered off`,
+              text: 'ProxWarden fenced the node after it failed',
+              next: `find the cause of the failure, then ${powerOnAdvice(inventory, { cluster, node })}`,
               reminderMs: DAY_MS,
             },
           ];
@@ -234,9 +234,9 @@ function distrustedFenceAlerts({ state }: RunResult, { clusters }: Inventory): A
       .map((node) => ({
         key: `distrusted ${cluster}/${node}`,
         container: null,
-        title: `the fence of ${node} is distrusted`,
-        text: `it reported off while ${node} responded, so a failover from ${node} needs your confirmation`,
-        next: `check that ${node} is connected to that plug, switch the plug on, then run \`proxwarden rehearse ${cluster}/${node}\``,
+        title: `the fence device of ${node} is distrusted`,
+        text: `the device reported power off while ${node} responded, so a failover from ${node} requires confirmation`,
+        next: `check that ${node} is connected to that plug, turn the plug on, then run \`proxwarden rehearse ${cluster}/${node}\``,
         reminderMs: WEEK_MS,
       })),
   );
@@ -260,9 +260,9 @@ function pauseAlerts({ state: { paused, maintenance }, observation }: RunResult,
           {
             key: 'paused',
             container: null,
-            title: 'nothing is protected',
+            title: 'ProxWarden is paused, no guest is protected',
             text: pauseText(paused, now),
-            next: '`proxwarden unpause` ends it',
+            next: 'to resume, run `proxwarden unpause`',
             // No delay if ProxWarden paused itself, because no operator knows of that pause.
             ...(paused.by === SYSTEM_AUTHOR ? {} : patience(paused)),
           },
@@ -278,8 +278,8 @@ function pauseAlerts({ state: { paused, maintenance }, observation }: RunResult,
       key: `maintenance mode ${cluster}/${name}`,
       container: null,
       title: `node ${name} is in maintenance mode`,
-      text: 'nothing on it is failed over',
-      next: `\`ha-manager crm-command node-maintenance disable ${name}\` ends it`,
+      text: 'guests on this node are not failed over',
+      next: `to end it, run \`ha-manager crm-command node-maintenance disable ${name}\``,
       ...forgotten,
     })),
   ];

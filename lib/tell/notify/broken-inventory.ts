@@ -21,9 +21,9 @@ export function inventoryAlerts(
   if (standIn === undefined) return [];
   return [
     inventoryAlert(host, {
-      title: 'the inventory is broken',
+      title: 'the inventory is invalid',
       text: [standIn.why, ...protectionSummary({ standIn, guests })].join('. '),
-      next: '`proxwarden validate` says all that is wrong with it',
+      next: 'run `proxwarden validate` to list all errors',
       fingerprint: standIn.fingerprint,
     }),
   ];
@@ -39,18 +39,18 @@ export function protectionSummary({ standIn, guests }: Pick<Inventory, 'standIn'
   const held = groupBy(Object.entries(standIn.held), ([, why]) => why);
   return [
     stillProtected.length === 0
-      ? 'Until it is mended, nothing is protected'
-      : `Until it is mended, these stay protected: ${listed(stillProtected)}`,
-    ...[...held].map(([why, all]) => `Only watched: ${listed(all.map(([name]) => name))} (${why})`),
+      ? 'No guest is protected until the inventory is fixed'
+      : `Still protected: ${listed(stillProtected)}`,
+    ...[...held].map(([why, all]) => `Monitored only: ${listed(all.map(([name]) => name))} (${why})`),
   ];
 }
 
 /** `why`: what happened to the inventory directory. */
 export function withdrawnAlert(host: string, why: string): Alert {
   return inventoryAlert(host, {
-    title: 'the inventory is gone',
-    text: `${why}. Until it is back, ProxWarden watches and protects nothing`,
-    next: 'put it back; if you have taken it away on purpose, `proxwarden uninstall` ends the runs, too',
+    title: 'the inventory is missing',
+    text: `${why}. No guest is monitored or protected until the inventory is restored`,
+    next: 'restore the inventory; if you removed it on purpose, run `proxwarden uninstall` to stop the scheduled runs',
     fingerprint: WITHDRAWN,
   });
 }

@@ -8,7 +8,7 @@ import type { Notice } from './notices.ts';
 /** Long enough to back up a small copy. */
 const DELAY_MS = 60_000;
 
-const OVER = new Error('it has ended');
+const OVER = new Error('the operation has ended');
 
 export interface DelayedNotices {
   /** Sends the notice after the delay, unless the operation has ended by then. */

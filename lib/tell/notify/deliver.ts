@@ -33,7 +33,7 @@ export async function deliver(
   const message = statusPage === undefined ? content : { ...content, url: statusPage };
   const read = (ref: SecretRef): string => readSecret(ref, runtime.env);
   const failed: Failed = (why, cause) =>
-    new FailedError(`${name} (${via.kind}) was not told: ${plainText(redact(why), 200)}`, { cause });
+    new FailedError(`cannot notify ${name} (${via.kind}): ${plainText(redact(why), 200)}`, { cause });
   try {
     if (via.kind === 'exec') return await runProgram(via, message, runtime, signal, failed);
     if (via.kind !== 'email')
@@ -77,7 +77,11 @@ async function runProgram(
   });
   if (result.exitCode === 0) return;
   const output = result.stderr.trim() || result.stdout.trim();
-  const why = result.failure ?? `it ended with ${result.exitCode ?? 'a signal'}`;
+  const why =
+    result.failure ??
+    (result.exitCode === null
+      ? 'the program was killed by a signal'
+      : `the program exited with code ${result.exitCode}`);
   throw failed(output === '' ? why : `${why}: ${output}`);
 }
 
@@ -93,7 +97,8 @@ async function sendHttp(
   signal: AbortSignal | undefined,
   failed: Failed,
 ): Promise<void> {
-  if (!/^https?:\/\//i.test(url) || !URL.canParse(url)) throw failed('its secret holds no http(s) URL');
+  if (!/^https?:\/\//i.test(url) || !URL.canParse(url))
+    throw failed('the secret does not contain an http(s) URL');
   const { request } = await import('../../util/undici.ts');
   const dispatcher =
     tls === undefined ? await runtime.httpDispatcher() : await runtime.dispatcher(new URL(url).origin, tls);
@@ -108,6 +113,6 @@ async function sendHttp(
     const refused = errorInResponse(text);
     if (statusCode >= 200 && statusCode < 300 && refused === null) return;
     if (refused !== null) throw failed(refused);
-    throw failed(`it answers ${statusCode}${text.trim() === '' ? '' : `: ${text}`}`);
+    throw failed(`HTTP ${statusCode}${text.trim() === '' ? '' : ` (${text.trim()})`}`);
   });
 }

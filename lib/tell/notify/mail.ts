@@ -82,7 +82,7 @@ async function sendSmtp(
           error == null ? then() : reject(error);
       const send = (): void => smtp.send(envelope, message, next(resolve));
       smtp.once('error', reject);
-      smtp.once('end', () => reject(new Error('the mail server has hung up')));
+      smtp.once('end', () => reject(new Error('the mail server closed the connection')));
       smtp.connect(
         next(() => {
           const mismatch = fingerprintMismatch(smtp._socket, tls);

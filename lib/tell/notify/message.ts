@@ -19,8 +19,8 @@ export interface Message {
 
 export function testMessage(at: number): Message {
   return {
-    title: 'Test: ProxWarden can reach you',
-    text: 'Nothing has happened. This is what `proxwarden notify test` sends.',
+    title: 'Test notification from ProxWarden',
+    text: 'Sent by `proxwarden notify test`. No action is required.',
     topic: 'test',
     urgency: 'info',
     containers: [],
@@ -37,7 +37,7 @@ const RANK = { info: 0, warning: 1, urgent: 2 } as const;
 export function composeMessage(notices: readonly Notice[]): Message {
   const inOrder = withoutRepeats(notices).toSorted((a, b) => a.at - b.at);
   const [first] = inOrder.toSorted((a, b) => RANK[b.urgency] - RANK[a.urgency]);
-  if (first === undefined) throw new Error('bug: a message of nothing');
+  if (first === undefined) throw new Error('bug: a message without notices');
   const groups = groupMessages(inOrder);
   const lines = (group: MessageGroup<Notice>): string[] => [
     `${formatStamp(group.all[0]?.at ?? first.at).slice(11, 16)} ${groupHeadline(group)}`,

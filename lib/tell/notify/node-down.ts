@@ -19,7 +19,7 @@ export function nodeDownAlert(
   const lostMs = Math.max(mayHaveWrittenUntil(state, inventory, from, now) - (backupAt ?? now), 0);
   return {
     title: `${node} is down (${counted(requested.length, 'guest')})`,
-    text: `a failover loses ${formatSpan(lostMs)} of data (backup from ${formatMoment(backupAt ?? now, now)})`,
+    text: `a failover would lose ${formatSpan(lostMs)} of data (backup from ${formatMoment(backupAt ?? now, now)})`,
     next: `check the power and network cable of ${node}. If it has failed, run \`proxwarden failover --node ${isAmbiguous ? `${cluster}/` : ''}${node}\``,
     replacesDown: true,
   };

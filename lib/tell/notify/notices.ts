@@ -152,11 +152,11 @@ function startedNotice(event: Pick<Ended, 'operation' | 'container' | 'since' | 
 }
 
 const ENDS: Readonly<Record<Operation['status'], readonly [string, Urgency]>> = {
-  running: ['under way', 'info'],
+  running: ['in progress', 'info'],
   done: ['done', 'info'],
-  cancelled: ['called off', 'warning'],
+  cancelled: ['canceled', 'warning'],
   failed: ['FAILED', 'urgent'],
-  error: ['FAILED, hands off', 'urgent'],
+  error: ['FAILED, action required', 'urgent'],
 };
 
 function endedNotice(event: Ended, at: number): Notice | null {
@@ -308,8 +308,8 @@ export function noticeOfGap(runs: readonly number[]): Notice[] {
   if (before === undefined || now === undefined) return [];
   const gapMs = now - before;
   if (gapMs < Math.max(DAY_MS, 2 * (measuredIntervalMs(runs) ?? 0))) return [];
-  const title = `ProxWarden runs again, after ${formatDuration(gapMs)}`;
-  const text = `nothing was protected since its last run (${formatMoment(before, now)})`;
+  const title = `ProxWarden is running again after a gap of ${formatDuration(gapMs)}`;
+  const text = `no guest was monitored or protected between ${formatMoment(before, now)} and now`;
   return [createNotice(now, 'needs-person', 'warning', null, title, text)];
 }
 

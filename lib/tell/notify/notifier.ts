@@ -42,13 +42,16 @@ export function createNotifier({ targets, outbox, runtime }: NotifierDeps): Noti
         if (own.length === 0) return;
         try {
           const message = composeMessage(own.map((entry) => entry.notice));
-          await waitingFor(`${target.name} to take a message`, deliver(target, message, runtime, signal));
+          await waitingFor(
+            `${target.name} to accept a notification`,
+            deliver(target, message, runtime, signal),
+          );
           outbox.settle(own, null);
         } catch (error) {
           const why = messageOf(error);
           failures.push(why);
           for (const { notice } of outbox.settle(own, why))
-            failures.push(`${target.name} was never told: ${notice.title}`);
+            failures.push(`gave up notifying ${target.name} of "${notice.title}"`);
         }
       }),
     );
@@ -66,7 +69,7 @@ export function createNotifier({ targets, outbox, runtime }: NotifierDeps): Noti
     try {
       outbox.add(clean, silent() ? [] : targets);
     } catch (error) {
-      failures.push(`nobody is told of "${clean[0]?.title ?? ''}": ${messageOf(error)}`);
+      failures.push(`cannot queue the notification "${clean[0]?.title ?? ''}": ${messageOf(error)}`);
     }
   }
 

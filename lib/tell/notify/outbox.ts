@@ -60,7 +60,7 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
     packed,
     version: 1,
     what: 'outbox',
-    advice: 'move it away: what it holds is not told any more, all else goes on',
+    advice: 'move the file away; only the queued notifications are lost',
   });
   const read = (): Outbox => file.read() ?? { version: 1, waiting: [], known: [] };
   const change = <T>(mutate: (outbox: Outbox) => T): T =>

@@ -1,4 +1,5 @@
 /** Merges messages about several guests into one line, however many failed with their node. Pure. */
+import { getOwn } from '../../util/lists.ts';
 import { listed } from '../../util/text.ts';
 
 /** The start of a title with good news. */
@@ -98,8 +99,14 @@ function predicateOf(message: GuestMessage): string {
   return /^[ :]/.test(rest) ? rest : title;
 }
 
+const PLURALS: Readonly<Record<string, string>> = {
+  is: 'are',
+  was: 'were',
+  has: 'have',
+  needs: 'need',
+  requires: 'require',
+};
+
 function pluralize(predicate: string): string {
-  return predicate.replace(/^ (is|has|needs|requires)\b/, (_, verb: string) =>
-    verb === 'is' ? ' are' : verb === 'has' ? ' have' : ` ${verb.slice(0, -1)}`,
-  );
+  return predicate.replace(/(?<=^ )\w+/, (verb) => getOwn(PLURALS, verb) ?? verb);
 }

@@ -44,14 +44,14 @@ export async function runReport(args: ReportArgs, invocation: Invocation): Promi
     writeOutputFile(
       resolve(cwd, args.out),
       `${printable(redact(text), '\n\t').trimEnd()}\n`,
-      'name another file with --out, or leave --out away to print it',
+      'choose another file with --out, or omit --out to print the report',
     );
     // Cron would mail it every time.
-    if (io.tty) printOut(io, `${args.out} is written`);
+    if (io.tty) printOut(io, `wrote ${args.out}`);
   };
   if (args.drills) {
     if (args.format !== 'md')
-      throw new InputError('--drills is a page in Markdown', { hint: 'leave --format away' });
+      throw new InputError('--drills supports only Markdown', { hint: 'omit --format' });
     const tests = {
       inventory,
       drilled: readDrillResults(dir),

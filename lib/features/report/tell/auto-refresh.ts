@@ -1,15 +1,15 @@
-/** Keeps an open page up to date, and turns it grey when it is no longer regenerated. */
+/** Keeps an open page up to date, and turns it gray when it is no longer regenerated. */
 import { createHash } from 'node:crypto';
 import { html, Html } from './html.ts';
 import type { Severity } from './components.ts';
 
 /** How often the page polls for a newer version. */
 const EVERY_MS = 60_000;
-/** An older page turns grey. This is three times the five-minute interval at which cron should regenerate it. */
+/** An older page turns gray. This is three times the five-minute interval at which cron should regenerate it. */
 const OLD_MS = 900_000;
 
 /**
- * The page's script. It does not reload while a section is expanded, because somebody is reading it. It probes the
+ * The page's script. It does not reload while a section is expanded, because it is being read. It probes the
  * server before reloading, because a browser error page would never refresh. A local file is simply reloaded.
  */
 const SCRIPT = `(() => {
@@ -21,7 +21,7 @@ const SCRIPT = `(() => {
       root.classList.add('old');
       document.getElementById('old').hidden = false;
       icon.href = icon.dataset.old;
-      document.title = 'OLD: ' + document.title;
+      document.title = 'OUTDATED: ' + document.title;
     }
     return old;
   };

@@ -26,14 +26,14 @@ export function backupsOf(inventory: Inventory, facts: DoctorFacts): Map<string,
       if (choice === null || at === null || view === null) continue;
       const backup = choice.chosen ?? choice.tooOld;
       const rpoMs = guest.backup.maxAgeMs;
-      const rpo = `at most ${formatDuration(rpoMs)} accepted`;
+      const rpo = `limit ${formatDuration(rpoMs)}`;
       const unread = backupListProblem(facts.observation, guest, at);
       if (backup === null && unread !== null) {
         found.set(guest.name, {
           kind: 'unknown',
           at: null,
           rpoMs,
-          text: `its backups can't be read: ${unread}`,
+          text: `cannot list the backups: ${unread}`,
         });
         continue;
       }
@@ -43,7 +43,7 @@ export function backupsOf(inventory: Inventory, facts: DoctorFacts): Map<string,
           kind: 'none',
           at: null,
           rpoMs,
-          text: `no usable backup${why === undefined ? '' : `: ${why}`}, ${rpo}`,
+          text: `no usable backup${why === undefined ? '' : `: ${why}`} (age ${rpo})`,
         });
         continue;
       }

@@ -58,21 +58,21 @@ export function drillsMarkdown(input: DrillsInput): string {
   const cell = (ms: number | null): string => (ms === null ? '–' : formatDuration(ms));
   return [
     '# Test restores',
-    `As of ${formatStamp(now)} ${zoneOf(now)}. Each test restores the backup that a failover would use, without a network, starts it, and deletes it again. Where a standby holds that backup, it is started and stopped.`,
+    `As of ${formatStamp(now)} ${zoneOf(now)}. Each test restores the backup that a failover would use, starts the copy without a network, and deletes it. If a standby already contains that backup, the standby is started and stopped instead.`,
     list([
-      `service answered: **${of('proven').length}** of ${lines.length} that are protected`,
-      `started and stayed up, its service was not asked: **${of('starts').length}**`,
-      `did not come back in the last test: **${of('failed').length}**`,
+      `passed their checks: **${of('proven').length}** of ${lines.length} protected guests`,
+      `started and kept running, service not checked: **${of('starts').length}**`,
+      `failed the last test: **${of('failed').length}**`,
       `never tested: **${of('never tested').length}**`,
     ]),
     ...(of('failed').length === 0
       ? []
       : [
-          '## Did not come back',
+          '## Failed',
           list(
             of('failed').map(
               ({ container, last, passed }) =>
-                `**${escapeMarkdown(container)}**: ${escapeMarkdown(last?.failure ?? '')} (${formatStamp(last?.at ?? 0)}). Before that: ${passed === null ? 'never passed' : `passed ${formatStamp(passed.at)}`}`,
+                `**${escapeMarkdown(container)}**: ${escapeMarkdown(last?.failure ?? '')} (${formatStamp(last?.at ?? 0)}). Last passed: ${passed === null ? 'never' : formatStamp(passed.at)}`,
             ),
           ),
         ]),
@@ -90,7 +90,7 @@ export function drillsMarkdown(input: DrillsInput): string {
     ...(tested.length === 0
       ? []
       : [
-          '## The last test of each',
+          '## Latest results',
           table(
             [
               'Name',
@@ -98,28 +98,28 @@ export function drillsMarkdown(input: DrillsInput): string {
               'Result',
               'Restore',
               'Start',
-              'First answer',
+              'First response',
               'Backup',
               'Node',
               'Tested without',
-              'Journal',
+              'Operation',
             ],
             tested.map(({ container, last }) => [
               escapeMarkdown(container),
               formatStamp(last.at),
-              last.failure !== null ? '**failed**' : last.level === 'answers' ? 'answers' : 'starts',
+              last.failure !== null ? '**failed**' : last.level === 'answers' ? 'passed' : 'started',
               last.standby === true ? 'standby' : cell(last.restoreMs),
               cell(last.startMs),
               cell(last.answerMs),
               `${escapeMarkdown(last.volid)} (${formatStamp(last.backupAt)})`,
               escapeMarkdown(last.node),
               escapeMarkdown(
-                [...last.without, ...last.unasked.map((label) => `${label} (not asked)`)].join(', ') || '–',
+                [...last.without, ...last.unasked.map((label) => `${label} (not checked)`)].join(', ') || '–',
               ),
               last.operation,
             ]),
           ),
-          '`proxwarden history --operation JOURNAL` shows each step of a test.',
+          'To see the steps of a test, run `proxwarden history --operation OPERATION`.',
         ]),
   ].join('\n\n');
 }

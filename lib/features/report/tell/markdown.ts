@@ -34,7 +34,7 @@ export function reportMarkdown(report: Report): string {
     ...(notices.length === 0 ? [] : [list(notices.map((text) => `⚠ ${escapeMarkdown(text)}`))]),
     '## Nodes',
     table(
-      ['Node', 'State', 'Power', 'Last answer', 'Detail'],
+      ['Node', 'State', 'Power', 'Last response', 'Detail'],
       nodeCells(nodes, at).map((cells) => cells.map(escapeMarkdown)),
     ),
     `## ${name}s`,
@@ -42,9 +42,9 @@ export function reportMarkdown(report: Report): string {
       [
         name,
         'State',
-        'Where',
-        'Latency 50 / 95 %',
-        'Available 7 / 30 d',
+        'Location',
+        'Latency p50 / p95',
+        'Availability 7 / 30 d',
         'Last backup',
         'If its node failed',
         'If its service failed',
@@ -55,13 +55,13 @@ export function reportMarkdown(report: Report): string {
     outages.length === 0
       ? 'None.'
       : table(
-          [`Since (${zoneOf(at)})`, name, 'Lasted', 'Cause', 'What ProxWarden did'],
+          [`Since (${zoneOf(at)})`, name, 'Duration', 'Cause', 'Action taken'],
           outages.map(({ since, container, lasted, cause, done }) => [
             formatStamp(since),
             escapeMarkdown(container),
             lasted,
-            escapeMarkdown(cause ?? 'not known here'),
-            escapeMarkdown(done.join('; ') || 'nothing'),
+            escapeMarkdown(cause ?? 'not recorded on this host'),
+            escapeMarkdown(done.join('; ') || 'none'),
           ]),
         ),
     ...(lost.length + off.length === 0 ? [] : ['## What if a node failed (hypothetical)']),
@@ -69,7 +69,7 @@ export function reportMarkdown(report: Report): string {
       ? []
       : [
           table(
-            ['Node', 'Then', 'Why not'],
+            ['Failed node', 'Result', 'Obstacles'],
             lost.map(({ node, what, troubles }) => [
               escapeMarkdown(node),
               escapeMarkdown(what),
@@ -85,9 +85,9 @@ export function reportMarkdown(report: Report): string {
         ]),
     ...(off.length === 0 ? [] : [list(off.map(escapeMarkdown))]),
     ...consequences.flatMap(({ cluster, rows }) => [
-      `## What would happen in ${escapeMarkdown(cluster)}`,
+      `## What-if details for ${escapeMarkdown(cluster)} (hypothetical)`,
       table(
-        ['If', `${name}s`, 'Then'],
+        ['Scenario', `${name}s`, 'Result'],
         rows.map(({ event, containers: names, text, commands, remedy, back }) => [
           escapeMarkdown(event),
           escapeMarkdown(names.join(', ')),
@@ -101,13 +101,25 @@ export function reportMarkdown(report: Report): string {
       ),
     ]),
     ...(looked
-      ? ['## To fix', findings.length === 0 ? 'Nothing.' : list(groupedFindings(findings).map(finding))]
+      ? [
+          '## To fix',
+          findings.length === 0 ? 'No warnings or failures.' : list(groupedFindings(findings).map(finding)),
+        ]
       : []),
     '## Operations',
     operations.length === 0
-      ? 'Nothing yet.'
+      ? 'No operations yet.'
       : table(
-          [`When (${zoneOf(at)})`, name, 'What', 'Status', 'Took', 'Outage', 'Data lost', 'Moved'],
+          [
+            `Started (${zoneOf(at)})`,
+            name,
+            'Operation',
+            'Status',
+            'Duration',
+            'Downtime',
+            'Data loss',
+            'Move',
+          ],
           operations.map((op) => [
             formatStamp(op.startedAt),
             escapeMarkdown(op.container),
@@ -144,7 +156,7 @@ function guestRow(guest: ReportGuest, at: number): string[] {
 
 const FATES: Readonly<Record<PredictedOutcome['outcome'], string>> = {
   automatic: 'would recover',
-  'by-hand': 'would need approval',
+  'by-hand': 'would require confirmation',
   nothing: 'no action',
   blocked: '**blocked**',
 };

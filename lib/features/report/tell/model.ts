@@ -240,7 +240,7 @@ function guestOf(
       kind: 'unknown',
       at: null,
       rpoMs: guest.backup.maxAgeMs,
-      text: 'not looked at',
+      text: 'not checked',
     },
     drilled: drilled?.[guest.name] ?? null,
     standby:
@@ -268,12 +268,12 @@ function noticesOf(
     ...(stale
       ? [
           state.lastRunAt === null
-            ? 'check-and-failover has never run: nothing is checked, and nothing would be done'
-            : `the last run was ${formatDuration(now - state.lastRunAt)} ago: nothing is checked, and nothing would be done; is the timer running?`,
+            ? 'check-and-failover has never run, so no guest is monitored or protected'
+            : `the last run was ${formatDuration(now - state.lastRunAt)} ago, so no guest is monitored or protected; check whether the timer is running`,
         ]
       : []),
     ...(looked?.diagnosis.blind === true
-      ? ['no cluster could be seen: what is said here is what was known before']
+      ? ['no cluster is reachable, so this report shows the last known state']
       : []),
     ...(only === undefined ? leftInventory(inventory, state).map(({ text }) => text) : []),
     ...Object.keys(inventory.guests).flatMap((name) => {

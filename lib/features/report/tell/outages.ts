@@ -71,8 +71,8 @@ function outageCause({ cause, container, text }: EventRecord): string | null {
 }
 
 const ENDS: Readonly<Record<Exclude<HistoryRow['status'], 'done'>, string>> = {
-  running: 'under way',
-  cancelled: 'called off',
+  running: 'in progress',
+  cancelled: 'canceled',
   failed: 'failed',
   error: 'failed',
 };
@@ -102,5 +102,5 @@ export function outageRows(
 
 function lastedText({ since, until, lasts }: Outage, now: number): string {
   if (lasts) return `${formatDuration(Math.max(now - since, 0))} so far`;
-  return until === null ? 'not known here' : formatDuration(until - since);
+  return until === null ? 'not recorded on this host' : formatDuration(until - since);
 }

@@ -8,7 +8,7 @@ export function auditTable({ audit }: Pick<Report, 'audit'>): Html {
   const cells = auditCells(audit);
   const off = offTexts(audit);
   if (cells.length + off.length === 0)
-    return html`<p class="soft">Nothing is protected, or nothing could be seen.</p>`;
+    return html`<p class="soft">No guest is protected, or no cluster is reachable.</p>`;
   return html`${cells.length === 0 ? null : table(cells)}${off.map((text) => html`<p>${prose(text)}</p>`)}`;
 }
 
@@ -16,7 +16,7 @@ function table(cells: ReturnType<typeof auditCells>): Html {
   return cards(
     {
       caption: 'Hypothetical: none of this has happened. The worst result is first.',
-      columns: { 'If this failed': '', Then: '', Obstacles: '' },
+      columns: { 'If this failed': '', Result: '', Obstacles: '' },
     },
     cells.map(({ node, what, troubles }) => [
       node,

@@ -61,7 +61,7 @@ function hoursOf({ container, hours: { availability }, averages: { day } }: Repo
 function latencyOf({ container, hours: { latencyMs }, averages: { week } }: ReportGuest): Value {
   const most = Math.max(...latencyMs.map((ms) => ms ?? 0));
   if (most === 0) return '–';
-  return html`${curve(latencyMs, `${container}: latency, hour by hour, up to ${latencyText(most)}`)}
+  return html`${curve(latencyMs, `${container}: hourly latency, up to ${latencyText(most)}`)}
     <span class="sub">${latencyText(week.p50Ms)} / ${latencyText(week.p95Ms)}</span>`;
 }
 
@@ -74,7 +74,7 @@ function daysOf({ container, averages: { month }, days, history }: ReportGuest):
       <summary><span class="hidden">${container}: </span>30 d ${percentText(month.availability)}</summary>
       <table class="days">
         <caption class="hidden">
-          ${container}, day by day
+          Daily statistics of ${container}
         </caption>
         <thead>
           <tr>
@@ -102,7 +102,7 @@ function daysOf({ container, averages: { month }, days, history }: ReportGuest):
 
 const BACKUPS: Readonly<Record<Backup['kind'], readonly [Severity, string]>> = {
   fresh: ['ok', 'fresh'],
-  late: ['warn', 'soon too old'],
+  late: ['warn', 'near age limit'],
   old: ['bad', 'too old'],
   none: ['bad', 'none'],
   unknown: ['mute', 'unknown'],
@@ -115,7 +115,7 @@ function backupOf({ backup: { kind, text }, drilled, standby }: ReportGuest, now
 
 const FATES: Readonly<Record<PredictedOutcome['outcome'], readonly [Severity, string]>> = {
   automatic: ['ok', 'would recover'],
-  'by-hand': ['warn', 'would need approval'],
+  'by-hand': ['warn', 'would require confirmation'],
   nothing: ['mute', 'no action'],
   blocked: ['bad', 'would stay down'],
 };

@@ -7,13 +7,13 @@ import { badge, cards, prose, type Severity } from './components.ts';
 const STATES: Readonly<Record<string, Severity>> = { online: 'ok', offline: 'bad' };
 
 export function nodesTable({ nodes, at }: Pick<Report, 'nodes' | 'at'>): Html {
-  if (nodes.length === 0) return html`<p class="soft">No run has seen a node yet.</p>`;
+  if (nodes.length === 0) return html`<p class="soft">No node has been polled yet.</p>`;
   return cards(
     {
       kind: 'nodes',
-      caption: 'Every node, as it was last seen',
+      caption: 'Last known state of each node',
       unseen: true,
-      columns: { Node: '', State: 'bare', Power: '', 'Last answer': '', Detail: '' },
+      columns: { Node: '', State: 'bare', Power: '', 'Last response': '', Detail: '' },
     },
     nodeCells(nodes, at).map(([name = '', state = '', ...rest]) => [
       name,

@@ -14,7 +14,7 @@ const ENDS: Readonly<Record<HistoryRow['status'], Severity>> = {
 
 /** The operations, newest first, with their steps collapsed. */
 export function timeline(operations: readonly HistoryRow[]): Html {
-  if (operations.length === 0) return html`<p class="soft">Nothing has been done yet.</p>`;
+  if (operations.length === 0) return html`<p class="soft">No operations yet.</p>`;
   return html`<ol class="timeline">
     ${operations.map(
       (row) =>
@@ -36,7 +36,7 @@ export function timeline(operations: readonly HistoryRow[]): Html {
               <thead>
                 <tr>
                   <th scope="col">Step</th>
-                  <th scope="col">Took</th>
+                  <th scope="col">Duration</th>
                   <th scope="col">Result</th>
                 </tr>
               </thead>
@@ -60,9 +60,9 @@ export function timeline(operations: readonly HistoryRow[]): Html {
 function factsOf({ move, startedAt, endedAt, outageMs, lostMs, operation }: HistoryRow): string[] {
   return [
     ...(move === null ? [] : [move]),
-    endedAt === null ? 'not ended' : `took ${formatDuration(endedAt - startedAt)}`,
-    ...(outageMs === null ? [] : [`outage ${formatDuration(outageMs)}`]),
-    ...(lostMs === null ? [] : [`data lost ${formatDuration(lostMs)}`]),
+    endedAt === null ? 'not finished' : `took ${formatDuration(endedAt - startedAt)}`,
+    ...(outageMs === null ? [] : [`downtime ${formatDuration(outageMs)}`]),
+    ...(lostMs === null ? [] : [`data loss ${formatDuration(lostMs)}`]),
     operation,
   ];
 }

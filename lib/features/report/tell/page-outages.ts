@@ -11,8 +11,8 @@ const SHOWN = 10;
 export function outagesTable({ containers, at }: Pick<Report, 'containers' | 'at'>): Html {
   const rows = outageRows(containers, at);
   const older = rows.slice(SHOWN);
-  if (rows.length === 0) return html`<p class="soft">No outage has been reported.</p>`;
-  return html`${table('When a service was down, newest first', rows.slice(0, SHOWN))}
+  if (rows.length === 0) return html`<p class="soft">No outages recorded.</p>`;
+  return html`${table('Service outages, newest first', rows.slice(0, SHOWN))}
   ${
     older.length === 0
       ? null
@@ -28,14 +28,14 @@ function table(caption: string, rows: readonly OutageRow[]): Html {
     {
       kind: 'outages',
       caption,
-      columns: { Name: '', Since: '', Lasted: '', Cause: '', 'What ProxWarden did': '' },
+      columns: { Name: '', Since: '', Duration: '', Cause: '', 'Action taken': '' },
     },
     rows.map(({ container, since, lasted, lasts, cause, done }) => [
       container,
       time(since),
       lasts ? badge('bad', lasted) : lasted,
-      prose(cause ?? 'not known here'),
-      done.length === 0 ? 'nothing' : done.map((text) => html`<span class="line">${text}</span>`),
+      prose(cause ?? 'not recorded on this host'),
+      done.length === 0 ? 'none' : done.map((text) => html`<span class="line">${text}</span>`),
     ]),
   );
 }

@@ -39,40 +39,40 @@ export function reportMetrics(report: Report): string {
       ),
     );
   return [
-    metric('report_timestamp_seconds', 'When these figures were written.', single(at / 1000)),
+    metric('report_timestamp_seconds', 'Unix time at which this report was generated.', single(at / 1000)),
     metric(
       'last_run_timestamp_seconds',
-      'When check-and-failover last ran.',
+      'Unix time of the last check-and-failover run.',
       lastRunAt === null ? [] : single(lastRunAt / 1000),
     ),
     metric(
       'paused',
-      '1: nothing is done by itself, because somebody has said pause or the state was lost.',
+      '1 if automatic actions are paused, by an operator or because the state was lost.',
       single(bit(paused !== null)),
     ),
     metric(
       'node_online',
-      '1: the node answers; without a sample its cluster can’t be seen.',
+      '1 if the node is online. Absent while its cluster is unreachable.',
       ofNodes(({ state }) => (state === 'unknown' ? null : bit(state === 'online'))),
     ),
     metric(
       'node_last_answer_timestamp_seconds',
-      'When the node last gave a sign of life.',
+      'Unix time of the last response from the node.',
       ofNodes(({ lastAnswerAt }) => seconds(lastAnswerAt)),
     ),
     metric(
       'node_switched_off',
-      '1: ProxWarden has switched it off, and it has not been back since.',
+      '1 if ProxWarden has fenced the node and it has not been online since.',
       ofNodes(({ switchedOffAt }) => bit(switchedOffAt !== null)),
     ),
     metric(
       'node_maintenance',
-      '1: it is in maintenance.',
+      '1 if the node is in maintenance.',
       ofNodes(({ maintenance }) => bit(maintenance !== null)),
     ),
     metric(
       'container_info',
-      'Where a guest is: its current copy.',
+      'Node, vmid and generation (epoch) of the current copy of the guest. Always 1.',
       containers.map(({ current, mode, ...rest }) => ({
         labels: {
           ...labelsOf(rest),
@@ -86,7 +86,7 @@ export function reportMetrics(report: Report): string {
     ),
     metric(
       'container_verdict',
-      '1 for what was found of a guest, 0 for everything else.',
+      '1 for the current health of the guest, 0 for all other values.',
       containers.flatMap((c) =>
         VERDICTS.map((verdict) => ({
           labels: { ...labelsOf(c), verdict },
@@ -96,22 +96,22 @@ export function reportMetrics(report: Report): string {
     ),
     metric(
       'container_consecutive_failures',
-      'Unhealthy runs in a row.',
+      'Number of consecutive runs that found the guest unhealthy.',
       each((c) => Number(c.failures.split('/')[0])),
     ),
     metric(
       'container_hands_off',
-      '1: an operation failed, and nothing is done by itself until somebody has said ack.',
+      '1 if the guest is in the error state, which blocks automatic actions until proxwarden ack is run.',
       each((c) => bit(c.error !== null)),
     ),
     metric(
       'container_maintenance',
-      '1: it or its node is in maintenance.',
+      '1 if the guest or its node is in maintenance.',
       each((c) => bit(c.maintenance !== null)),
     ),
     metric(
       'container_latency_seconds',
-      'Latency of the slowest check that was not exceeded by that share of the healthy runs.',
+      'Latency percentiles of the slowest check in healthy runs.',
       averaged(({ p50Ms, p95Ms, maxMs }) => [
         [{ percentile: '50' }, seconds(p50Ms)],
         [{ percentile: '95' }, seconds(p95Ms)],
@@ -120,46 +120,46 @@ export function reportMetrics(report: Report): string {
     ),
     metric(
       'container_availability_ratio',
-      'Share of the time that was watched in which it was healthy: today (UTC), the last 7 days, the last 30.',
+      'Share of the monitored time in which the guest was healthy: today (UTC), in the last 7 days or in the last 30 days.',
       averaged(({ availability }) => [[{}, availability]]),
     ),
     metric(
       'container_backup_timestamp_seconds',
-      'When the backup was made that a failover would use.',
+      'Unix time of the backup that a failover would use.',
       each((c) => seconds(c.backup.at)),
     ),
     metric(
       'container_backup_max_age_seconds',
-      'How old it may be: backup.maxAge.',
+      'Maximum age of a backup for a failover (backup.maxAge).',
       each((c) => c.backup.rpoMs / 1000),
     ),
     metric(
       'container_drill_passed',
-      '1: its last test (drill) has shown that it would come back, 0: that it would not.',
+      '1 if the last test restore passed, 0 if it failed.',
       each((c) => (c.drilled === null ? null : bit(c.drilled.last.failure === null))),
     ),
     metric(
       'container_drill_passed_timestamp_seconds',
-      'When a test has last shown that it would come back.',
+      'Unix time of the last test restore that passed.',
       each((c) => seconds(c.drilled?.passed?.at ?? null)),
     ),
     metric(
       'container_standby_backup_timestamp_seconds',
-      'When the backup was made that its standby holds, 0: it is to have one, and there is none.',
+      'Unix time of the backup that the standby was restored from. 0 if a standby is configured but missing.',
       each((c) => (c.standby === null ? null : (seconds(c.standby.ready?.backupAt ?? null) ?? 0))),
     ),
     ...(looked
       ? [
           metric(
             'container_backup_usable',
-            '1: there is a usable backup that is not too old.',
+            '1 if the guest has a usable backup within backup.maxAge.',
             each((c) =>
               c.backup.kind === 'unknown' ? null : bit(c.backup.kind === 'fresh' || c.backup.kind === 'late'),
             ),
           ),
           metric(
             'container_failover_outcome',
-            '1 for what would happen if its node or its service died now, 0 for everything else.',
+            '1 for the predicted outcome if the node or the service failed now, 0 for all other outcomes.',
             containers.flatMap((c) =>
               (['node-dies', 'service-dies'] as const).flatMap((event) => {
                 const fate = event === 'node-dies' ? c.nodeDies : c.serviceDies;
@@ -174,7 +174,7 @@ export function reportMetrics(report: Report): string {
           ),
           metric(
             'findings',
-            'What doctor finds to be mended.',
+            'Number of problems that doctor reports, by level.',
             (['fail', 'warn'] as const).map((level) => ({
               labels: { level },
               value: findings.filter((f) => f.level === level).length,
@@ -184,7 +184,7 @@ export function reportMetrics(report: Report): string {
       : []),
     metric(
       'last_operation_timestamp_seconds',
-      'When the last operation of a kind began.',
+      'Unix time at which the last operation of each kind started.',
       KINDS.flatMap((kind) => {
         const last = operations.find((op) => op.kind === kind);
         return last === undefined

@@ -26,8 +26,8 @@ export function headline({ containers, nodes, lastRunAt, looked }: Report): stri
   const healthy = containers.filter((c) => c.verdict === 'healthy').length;
   const waiting = containers.filter((c) => c.error !== null).length;
   if (length === 0) return 'the inventory is empty';
-  if (lastRunAt === null && !looked) return 'nothing has looked yet';
-  const all = length === 1 ? `its ${word} is healthy` : `all ${length} ${word}s healthy`;
+  if (lastRunAt === null && !looked) return 'no runs yet';
+  const all = length === 1 ? `1 of 1 ${word} healthy` : `all ${length} ${word}s healthy`;
   const text = healthy === length ? all : `${healthy} of ${counted(length, word)} healthy`;
   const offline = nodes.filter(({ state }) => state === 'offline').map(({ node }) => node);
   const named = offline.length > MAX_NAMED_NODES ? counted(offline.length, 'node') : listed(offline);
@@ -57,7 +57,7 @@ export function tiles(report: Report): Tile[] {
     {
       what: 'Last run',
       figure: lastRunAt === null ? 'never' : `${formatDuration(Math.max(at - lastRunAt, 0))} ago`,
-      note: report.stale ? 'nothing is checked' : null,
+      note: report.stale ? 'no guest is monitored' : null,
     },
     ...(looked
       ? [
@@ -72,13 +72,13 @@ export function tiles(report: Report): Tile[] {
               oldest === undefined ? 'none' : formatDuration(Math.max(at - (oldest.backup.at ?? at), 0)),
             note:
               without > 0
-                ? `${counted(without, guestNoun(containers))} without a usable one`
+                ? `${counted(without, guestNoun(containers))} without a usable backup`
                 : (oldest?.container ?? null),
           },
           {
             what: 'To fix',
             figure: String(findings.length),
-            note: findings.length === 0 ? 'no findings' : 'findings of doctor',
+            note: findings.length === 0 ? 'no findings' : 'doctor findings',
           },
         ]
       : []),
