@@ -1,5 +1,5 @@
 /** Waits for a task, and reads its log. */
-import { guestLabel } from '../model/cluster/guest-kind.ts';
+import { guestLabel, type GuestKind } from '../model/cluster/guest-kind.ts';
 import { abortReason, type Clock } from '../util/clock.ts';
 import { PveError, rethrowUnlessRequestFailed } from '../util/errors.ts';
 import type { PveApi, TaskStatus } from './api.ts';
@@ -32,6 +32,8 @@ export interface TaskWait {
   readonly clock: Clock;
   /** The wait ends after this many milliseconds; the task itself continues. */
   readonly limitMs: number;
+  /** The kind of guest, for messages. The UPID of a vzdump or an HA task does not show it. */
+  readonly guest?: GuestKind | undefined;
   readonly signal?: AbortSignal | undefined;
   /** Called while polls of the task fail. If it returns true (the node is known to be down), the wait ends. */
   readonly isDown?: (() => Promise<boolean>) | undefined;
@@ -58,7 +60,7 @@ export function waitForTask(
   upid: string,
   wait: TaskWait,
 ): Promise<TaskResult> {
-  return waitingFor(`${taskName(upid)} to end`, followTask(api, upid, wait));
+  return waitingFor(`${taskName(upid, wait.guest)} to finish`, followTask(api, upid, wait));
 }
 
 async function followTask(
@@ -67,7 +69,7 @@ async function followTask(
   wait: TaskWait,
 ): Promise<TaskResult> {
   const { clock, signal, limitMs, isDown, onLog, onProgress } = wait;
-  const name = taskName(upid);
+  const name = taskName(upid, wait.guest);
   const startedAt = clock.now();
   const log: string[] = [];
   let read = 0;
@@ -109,11 +111,11 @@ async function followTask(
       silent = error.message;
       failedPolls++;
       if ((await isDown?.()) === true)
-        throw unknownEnd(`${name}: its node is offline, and the task with it (${error.message})`, error);
+        throw unknownEnd(`${name} was interrupted because its node is offline (${error.message})`, error);
       const silentMs = clock.now() - answeredAt;
       if (silentMs >= MAX_UNRESPONSIVE_MS && failedPolls >= MIN_FAILED_POLLS)
         throw unknownEnd(
-          `${name}: nothing was heard of it for ${Math.round(silentMs / 1000)} s (${error.message})`,
+          `${name}: no response from its node for ${Math.round(silentMs / 1000)} s (${error.message})`,
           error,
         );
     }
@@ -121,7 +123,9 @@ async function followTask(
     const elapsedMs = clock.now() - startedAt;
     onProgress?.({ elapsedMs, line: log.at(-1) ?? null, silent });
     if (elapsedMs >= limitMs)
-      throw unknownEnd(`${name} has not ended within ${Math.round(limitMs / 1000)} s; it may still go on`);
+      throw unknownEnd(
+        `${name} did not finish within ${Math.round(limitMs / 1000)} s and may still be running`,
+      );
     const pauseMs = Math.min(Math.max(elapsedMs * POLL_SHARE, POLL_MIN_MS), POLL_MAX_MS, limitMs - elapsedMs);
     try {
       await clock.sleep(pauseMs, signal);
@@ -131,7 +135,7 @@ async function followTask(
   }
 }
 
-/** Whether this poll learnt nothing about the task, and a later one may succeed. */
+/** Whether this poll learned nothing about the task, and a later one may succeed. */
 function isTransient(error: unknown): error is PveError {
   return error instanceof PveError && error.outcome !== 'refused';
 }
@@ -142,7 +146,9 @@ function resultOrThrow(name: string, user: string, exitstatus: string, log: read
   if (exitstatus === 'unexpected status' || exitstatus === '')
     throw unknownEnd(
       `${name} ended without a result (unexpected status): ${
-        line === null ? `its worker died or was killed${lastOf(log)}` : explainFailure(name, line, log, user)
+        line === null
+          ? `its worker crashed or was killed${lastOf(log)}`
+          : explainFailure(name, line, log, user)
       }`,
     );
   throw new PveError(`${name} failed: ${explainFailure(name, line ?? exitstatus, log, user)}`, {
@@ -152,7 +158,7 @@ function resultOrThrow(name: string, user: string, exitstatus: string, log: read
 
 function lastOf(log: readonly string[]): string {
   const last = log.at(-1);
-  return last === undefined ? '' : ` — ${last}`;
+  return last === undefined ? '' : ` (last log line: ${last})`;
 }
 
 /**
@@ -168,7 +174,7 @@ function explainFailure(name: string, line: string, log: readonly string[], user
   if (log.some((each) => each.includes('No space left on device')))
     return `${short} (no space left on device)`;
   if (log.some((each) => /premature end|Unexpected EOF in archive/.test(each)))
-    return `the archive is cut short or damaged (${short}) — choose another backup`;
+    return `the archive is truncated or damaged (${short}); choose another backup`;
   return explainPveError(rootCauseLine(line, log) ?? short, name);
 }
 
@@ -191,11 +197,14 @@ export function createdArchive(log: readonly string[], storage: string): string 
   return null;
 }
 
-/** `vzdump of CT 101 on pve1`. */
-function taskName(upid: string): string {
+/** `vzdump of CT 101 on pve1`, or `of guest 101` if the kind is unknown. */
+function taskName(upid: string, guest: GuestKind | undefined): string {
   const parsed = parseUpid(upid);
   if (parsed === null) return `task ${upid}`;
-  return `${parsed.type}${/^\d+$/.test(parsed.id) ? ` of ${guestLabel({ vmid: Number(parsed.id), type: parsed.type.startsWith('qm') ? 'qemu' : 'lxc' })}` : ''} on ${parsed.node}`;
+  const { type, id, node } = parsed;
+  if (!/^\d+$/.test(id)) return `${type} on ${node}`;
+  const kind = guest ?? (type.startsWith('qm') ? 'qemu' : /^vz(?!dump)/.test(type) ? 'lxc' : null);
+  return `${type} of ${kind === null ? `guest ${id}` : guestLabel({ vmid: Number(id), type: kind })} on ${node}`;
 }
 
 /**
@@ -204,12 +213,14 @@ function taskName(upid: string): string {
  */
 function unreadableStateError(name: string, error: unknown): unknown {
   return error instanceof PveError
-    ? unknownEnd(`${name}: its state cannot be read — ${error.message}`, error)
+    ? unknownEnd(`cannot read the status of ${name}: ${error.message}`, error)
     : error;
 }
 
 function interrupted(name: string, signal: AbortSignal | undefined): PveError {
-  return unknownEnd(`${name} is no longer waited for (${abortReason(signal).message}); it may still go on`);
+  return unknownEnd(
+    `stopped waiting for ${name} (${abortReason(signal).message}); the task may still be running`,
+  );
 }
 
 function unknownEnd(message: string, cause?: unknown): PveError {

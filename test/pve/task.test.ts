@@ -285,3 +285,19 @@ for (const [what, says, log] of causes)
     const error = await failure(waitForTask(api, UPID, { clock: jumpingClock(), limitMs: 60_000 }));
     assert.match(error.message, says);
   });
+
+test('a task of a VM never calls it CT', async () => {
+  const nameOf = async (type: string, guest?: 'lxc' | 'qemu'): Promise<string | undefined> => {
+    const upid = `UPID:pve1:00001234:00005678:65000000:${type}:201:root@pam:`;
+    const wait = { clock: jumpingClock(), limitMs: 1000, guest };
+    const { message } = await failure(waitForTask(fakeApi(0, 'job errors').api, upid, wait));
+    return / of (.+) on pve1/.exec(message)?.[1];
+  };
+  assert.equal(await nameOf('vzdump', 'qemu'), 'VM 201');
+  assert.equal(await nameOf('vzdump', 'lxc'), 'CT 201');
+  // These task types are the same for both kinds.
+  assert.equal(await nameOf('vzdump'), 'guest 201');
+  assert.equal(await nameOf('hastart'), 'guest 201');
+  assert.equal(await nameOf('qmstart'), 'VM 201');
+  assert.equal(await nameOf('vzstart'), 'CT 201');
+});

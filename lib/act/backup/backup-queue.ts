@@ -38,14 +38,14 @@ export async function waitForBackupSlot(
     ignorePveError(error, context),
   );
   if (why === null) return;
-  if (action.mode === 'automatic') throw new CancelledError(`not to be done now: ${why}`);
+  if (action.mode === 'automatic') throw new CancelledError(`postponed: ${why}`);
   if (op.steps.some(({ name }) => name === WAIT_STEP))
-    throw new CancelledError(`it was interrupted while it waited, and ${why}: nothing has been stopped`);
+    throw new CancelledError(`interrupted while waiting, and ${why}; nothing was stopped`);
   context.reporter.report({
     kind: 'note',
     level: 'info',
     container: op.container,
-    text: `${why}, and a node makes one at a time: ${guestLabel(action.from)} runs on until it is next`,
+    text: `${why}; a node runs one backup at a time, so ${guestLabel(action.from)} keeps running until its turn`,
   });
   await runStep(context, { name: WAIT_STEP, run: (c) => wait(c, action.from, recheck) });
 }
@@ -63,9 +63,9 @@ async function wait(context: OperationContext, from: Copy, recheck: () => Promis
     });
     const elapsedMs = clock.now() - begun;
     if (why === null)
-      return `${guestLabel(from)} ran on for ${formatDuration(elapsedMs)}, until other backups were done`;
+      return `waited ${formatDuration(elapsedMs)} for other backups; ${guestLabel(from)} kept running`;
     if (elapsedMs >= WAIT_MAX_MS)
-      throw new CancelledError(`its turn has not come within ${formatDuration(WAIT_MAX_MS)}: ${why}`);
+      throw new CancelledError(`timed out after ${formatDuration(WAIT_MAX_MS)} in the backup queue: ${why}`);
     const progress = progressOf({ elapsedMs, expectedMs: null, doing: why });
     reporter.report({
       kind: 'step-progress',
@@ -78,7 +78,7 @@ async function wait(context: OperationContext, from: Copy, recheck: () => Promis
       await recheck();
       checkedAt = clock.now();
     }
-    await waitingFor(`the backup that ${from.node} makes`, clock.sleep(POLL_INTERVAL_MS, signal));
+    await waitingFor(`the running backup on ${from.node}`, clock.sleep(POLL_INTERVAL_MS, signal));
   }
 }
 
@@ -90,7 +90,7 @@ export async function assertBackupSlotFree(context: OperationContext, action: Fa
   );
   if (why !== null)
     throw new BlockedError(
-      `${guestLabel(action.from)} is not stopped, because its backup would have to wait: ${why}`,
+      `${guestLabel(action.from)} was not stopped because its backup would have to wait: ${why}`,
     );
 }
 

@@ -22,7 +22,7 @@ export async function ensureBackupPossible(
       name: 'backup while it runs',
       run: async (c, record) => {
         const what = { ...from, mode: 'snapshot', purpose: 'before a failover' } as const;
-        return `${(await createBackup(c, record, what)).volid}: the server takes its backups`;
+        return `${(await createBackup(c, record, what)).volid} created, so the backup server accepts this guest's backups`;
       },
     });
     return true;

@@ -53,15 +53,17 @@ export async function prepareRestoreRetry(
     await switchToNextBackup(
       context,
       action,
-      { volid, is: `${volid} is damaged: restores break off in it (${why})` },
+      { volid, is: `${volid} is damaged and cannot be restored (${why})` },
       warn,
     );
   } else if (times < TRIES_PER_NODE && hasAnotherNode(context, action))
-    throw new FailedError(`its restore breaks off inside ${volid} (${why}), which another node may read`);
+    throw new FailedError(
+      `the restore failed while reading ${volid} (${why}); another node may be able to read it`,
+    );
   else if (times < TRIES_PER_NODE)
-    warn(`the restore has broken off inside ${volid} on ${node} (${why}): it is tried once more`);
+    warn(`the restore on ${node} failed while reading ${volid} (${why}); retrying once`);
   else {
-    const is = `${node} can't read ${volid} (${why}), and no other node is left to try it`;
+    const is = `${node} cannot read ${volid} (${why}), and no other node is left to try`;
     await switchToNextBackup(context, action, { volid, is }, warn).catch(async (ended: unknown) => {
       if (ended instanceof CancelledError) await recordUnreadable(context, volid, `${cluster}/${node}`);
       throw ended;
@@ -120,7 +122,7 @@ export async function markDamaged(context: OperationContext, volid: string, why:
       kind: 'note',
       level: 'warn',
       container: op.container,
-      text: `other runners will not see that ${volid} is damaged: its notes could not be written (${messageOf(error)})`,
+      text: `cannot mark ${volid} as damaged in its notes, so other ProxWarden hosts may still use it (${messageOf(error)})`,
     });
   }
 }
@@ -138,7 +140,7 @@ async function switchToNextBackup(
   // While the source is online, only an operator may fall back to an older backup.
   if (action.sourceAlive)
     throw new BlockedError(`${op.container}: ${is}`, {
-      hint: `\`proxwarden failover ${op.container} --planned\` makes a new one; look after the storage that it is on`,
+      hint: `check the backup storage, then run \`proxwarden failover ${op.container} --planned\`, which creates a new backup`,
     });
   const observation = await observeGuestFresh(context, guest);
   const record = state.read().containers[op.container];
@@ -158,11 +160,13 @@ async function switchToNextBackup(
     backups.filter((b) => b.at < at),
     rules,
   );
-  if (!ours) throw new CancelledError(`${is}, and it was asked for by name: no other one is taken for it`);
+  if (!ours) throw new CancelledError(`${is}; this backup was requested explicitly, so no other is tried`);
   if (chosen === null) {
-    const none = `${is}, and there is no other usable one within backup.maxAge`;
+    const none = `${is}; no other usable backup is within backup.maxAge`;
     throw new CancelledError(
-      tooOld === null ? none : `${none}. This uses an older one: ${acceptLossCommand(guest, tooOld, rules)}`,
+      tooOld === null
+        ? none
+        : `${none}. To use an older backup, run ${acceptLossCommand(guest, tooOld, rules)}`,
     );
   }
   try {
@@ -174,5 +178,5 @@ async function switchToNextBackup(
   }
   op.data.volid = chosen.volid;
   await protectBackup(context, action);
-  warn(`${is}; ${chosen.volid} is used instead`);
+  warn(`${is}; using ${chosen.volid} instead`);
 }

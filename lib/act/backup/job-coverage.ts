@@ -98,7 +98,7 @@ async function checkCluster(
       kind: 'note',
       level: 'debug',
       container: null,
-      text: `cluster ${cluster}: which copies its backup jobs cover can't be read: ${messageOf(error)}`,
+      text: `cannot read which copies the backup jobs of cluster ${cluster} cover: ${messageOf(error)}`,
     });
     return;
   }

@@ -33,20 +33,20 @@ export async function withLastBackupAdvice(
   const macs = knownMacs(guest, from, observation, state.read().containers[guest.name]);
   const { chosen, tooOld } = chooseBackup(observation.backups, { guest, current: from, macs, now });
   const backup = chosen ?? tooOld;
-  const lead = `${messageOf(error)}; ${from.node} lives, so only you can decide to go back to an older backup`;
+  const lead = `${messageOf(error)}; ${from.node} is online, so restoring an older backup requires your confirmation`;
   if (backup === null)
-    return new ActionRequiredError(`${lead}, and there is no usable one`, { cause: error });
+    return new ActionRequiredError(`${lead}, but there is no usable backup`, { cause: error });
   const age = Math.max(now - backup.at, 0);
   const accept = `proxwarden failover ${guest.name} --backup ${backup.volid} --accept-data-loss ${Math.ceil(age / HOUR_MS)}h`;
   const drivers = fencesOf(inventory, from);
   const off = drivers.some(switchesPower)
     ? `\`proxwarden fence off ${from.node} --yes ${from.node}\``
-    : `power ${from.node} off, then \`proxwarden fence confirm ${from.cluster}/${from.node}\``;
+    : `\`proxwarden fence confirm ${from.cluster}/${from.node}\` after powering off ${from.node}`;
   // A guest that cannot be stopped keeps running until its node is off. The next run then fails it over automatically,
   // if the backup's age is acceptable.
   const advice = failed === 'backup' ? `\`${accept}\`` : chosen === null ? `${off}, then \`${accept}\`` : off;
   return new ActionRequiredError(
-    `${lead}. The last one, ${backup.volid}, is ${formatDuration(age)} old; this uses it: ${advice}`,
+    `${lead}. The latest backup, ${backup.volid}, is ${formatDuration(age)} old. To use it, run ${advice}`,
     { cause: error },
   );
 }

@@ -40,7 +40,7 @@ export async function listGuestBackups(context: ActContext, guest: ProtectedGues
   const view = observation.clusters[cluster];
   const api = context.apis.get(cluster);
   if (view === undefined || api === undefined)
-    throw new FailedError(`${name}: cluster ${cluster} is not in the inventory any more`);
+    throw new FailedError(`${name}: cluster ${cluster} is no longer in the inventory`);
   const macs = knownMacs(guest, current, observation, record);
   const remoteVmids = Object.values(guest.elsewhere).flatMap((there) => there.vmids);
   // The vmids that copies may have had. Earlier versions cycled through the first nine.
@@ -61,7 +61,7 @@ export async function listGuestBackups(context: ActContext, guest: ProtectedGues
     all: true,
     signal: context.signal,
   });
-  if (node === null) throw new FailedError(`${name}: ${problem ?? 'its backups could not be listed'}`);
+  if (node === null) throw new FailedError(`${name}: ${problem ?? 'cannot list its backups'}`);
   // A backup job may also have backed up an idle standby, which is not a backup of the guest.
   const backups = found.filter(
     (listed) => vmids.has(listed.vmid) || listed.archived?.lineage?.container === name,

@@ -29,11 +29,11 @@ async function locateCurrentCopy(context: ActContext, guest: ProtectedGuest): Pr
   const view = observation.clusters[cluster];
   if (view?.via == null)
     throw new FailedError(
-      `${guest.name}: no node with quorum answers in cluster ${cluster}: ${view?.problems.join('; ') ?? ''}`,
+      `${guest.name}: no node with quorum responds in cluster ${cluster}: ${view?.problems.join('; ') ?? ''}`,
     );
   if (at === null) throw new FailedError(`${guest.name}: vmid ${guest.vmid} is not in cluster ${cluster}`);
   if (!apiResponds(view, at.node))
-    throw new FailedError(`${guest.name} is on ${at.node}, which does not answer: it can't be backed up`);
+    throw new FailedError(`cannot back up ${guest.name} because its node ${at.node} does not respond`);
   return at;
 }
 
@@ -56,7 +56,7 @@ export async function backUpNow(context: ActContext, guest: ProtectedGuest): Pro
   const own = beginManualOperation(
     context,
     guest,
-    { kind: 'backup', reason: 'a backup by hand', action: null, data: { inPlace: at } },
+    { kind: 'backup', reason: 'manual backup', action: null, data: { inPlace: at } },
     {
       what: `back up ${guestLabel(at)} on ${at.node} to ${guestForCluster(guest, at.cluster).backup.storage}`,
       steps: ['backup'],

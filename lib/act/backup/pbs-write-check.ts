@@ -32,7 +32,7 @@ export async function pbsAcceptsBackups(
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     throw new BlockedError(
-      `${guestLabel({ vmid, type })} on ${node} is not stopped, because ${storage} would not take its backup: ${messageOf(error)}`,
+      `${guestLabel({ vmid, type })} on ${node} was not stopped because ${storage} would reject its backup: ${messageOf(error)}`,
       { hint: error.hint, cause: error },
     );
   }

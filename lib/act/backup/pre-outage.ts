@@ -89,11 +89,11 @@ async function protect(context: GuestContext, backup: PreOutageBackup): Promise<
   if (refused === undefined) return false;
   if (refused === null) {
     await storeEntry(context, backup, backup);
-    const text = `${backup.volid} is from before the outage: it is protected until ${guest.name} has answered for a day`;
+    const text = `${backup.volid} predates the outage and is protected until ${guest.name} has been healthy for a day`;
     reporter.report({ kind: 'note', level: 'info', container: guest.name, text });
   } else if (before?.refused !== refused) {
     await storeEntry(context, backup, { ...backup, refused, pruned: await wouldBePruned(context, backup) });
-    const text = `${backup.volid} is from before the outage, and could not be protected from being pruned (${refused})`;
+    const text = `${backup.volid} predates the outage but could not be protected from pruning (${refused})`;
     reporter.report({ kind: 'note', level: 'warn', container: guest.name, text });
   }
   return true;

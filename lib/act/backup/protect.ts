@@ -14,7 +14,7 @@ import { isWarning, warning, type StepNote } from '../../model/step-note.ts';
 export async function protectBackup(context: OperationContext, action: FailoverAction): Promise<StepNote> {
   const { op, operations, guest, signal } = context;
   const chosen = op.data.volid ?? action.volid;
-  if (chosen === null) throw new FailedError(`${op.container}: no backup has been chosen`);
+  if (chosen === null) throw new FailedError(`${op.container}: no backup is selected`);
   const { cluster } = action.target;
   const api = await quorateApi(context, cluster);
   const { storage } = guestForCluster(guest, cluster).backup;
@@ -30,8 +30,8 @@ export async function protectBackup(context: OperationContext, action: FailoverA
   if (entry === undefined)
     throw new FailedError(
       cluster === action.from.cluster
-        ? `${volid} is not on ${storage} any more`
-        : `${volid} is not on ${storage} as cluster ${cluster} sees it`,
+        ? `${volid} is no longer on ${storage}`
+        : `${volid} was not found on ${storage} in cluster ${cluster}`,
     );
   op.data.volid = volid;
   // Use this host's clock, like all times that this one is compared with.
@@ -41,7 +41,8 @@ export async function protectBackup(context: OperationContext, action: FailoverA
   const left = stillProtectedBackups(operations.list().operations);
   const earlier = left.some((leftVolid) => archiveOf(leftVolid) === archiveOf(volid));
   if (entry.protected && earlier) op.data.weProtected = true;
-  if (entry.protected && !op.data.weProtected) return `${volid} is protected already`;
+  if (entry.protected && !op.data.weProtected)
+    return { note: `${volid} is already protected`, result: 'skipped' };
   op.data.weProtected = true;
   operations.save(op);
   try {
@@ -52,11 +53,9 @@ export async function protectBackup(context: OperationContext, action: FailoverA
     // backup, but that risk is better than leaving the service down. If the protection may have been set, it is removed
     // at the end as if it had been.
     if (error.outcome !== 'unknown') op.data.weProtected = false;
-    return warning(
-      `${volid} could not be protected from being pruned while it is in use (${messageOf(error)})`,
-    );
+    return warning(`${volid} could not be protected from pruning while in use (${messageOf(error)})`);
   }
-  return `${volid} is protected while it is in use`;
+  return `${volid} is protected from pruning while in use`;
 }
 
 /**
@@ -77,10 +76,10 @@ export async function removeBackupProtection(context: OperationContext): Promise
   const { op, guest } = context;
   // An operation that was rolled back before its first attempt has only the decision's target.
   const target = op.data.target ?? op.action?.target ?? null;
-  if (!op.data.weProtected || op.data.volid === null || target === null) return 'nothing to lift';
+  if (!op.data.weProtected || op.data.volid === null || target === null)
+    return { note: 'no backup protection to remove', result: 'skipped' };
   const unprotectedCopy = op.steps.some((s) => s.name === 'backup copy' && isWarning(s));
-  if (unprotectedCopy)
-    return warning(`${op.data.volid} stays protected until the copy has a backup of its own`);
+  if (unprotectedCopy) return warning(`${op.data.volid} stays protected until the copy has been backed up`);
   // After a rolled-back move the target may be offline, but the source's node can reach the backup that it created.
   const { cluster, node } =
     op.data.undoing !== null && op.action?.sourceAlive === true ? op.action.from : target;

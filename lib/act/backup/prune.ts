@@ -24,7 +24,7 @@ export function planPrune(
 ): PruneEntry[] {
   const { current, macs, line, backups, problems } = found;
   if (problems.length > 0)
-    throw new BlockedError(`${guest.name}: nothing is pruned, since ${problems.join('; ')}`);
+    throw new BlockedError(`${guest.name}: nothing was pruned because ${problems.join('; ')}`);
   const inUse = volidsInUse(operations.running());
   return prunePlan(backups, { guest, current, macs, line, keep, all, inUse, now: runtime.clock.now() });
 }
@@ -48,7 +48,7 @@ export async function pruneNow(
   if (volids.length === 0) return { removed: [], failures: [] };
   const result = await removeEach(context, guest, {
     kind: 'prune',
-    reason: 'asked for by hand',
+    reason: 'requested manually',
     what: `remove ${volids.length} of ${entries.length} backups from ${guest.backup.storage}`,
     verb: 'remove',
     each: volids.map((volid) => ({
@@ -57,7 +57,7 @@ export async function pruneNow(
     })),
   });
   if (result.removed.some(isPbsSnapshot)) {
-    const text = `${guest.backup.storage} has their room back with its first garbage collection a day from now`;
+    const text = `${guest.backup.storage} frees the space at its first garbage collection after 24 hours`;
     context.reporter.report({ kind: 'note', level: 'info', container: guest.name, text });
   }
   return result;
@@ -72,16 +72,17 @@ async function removeBackup(
   const { op, operations, runtime, signal } = context;
   const api = await quorateApi(context, current.cluster);
   const entry = await findListedBackup(context, api, node, volid);
-  if (entry === undefined) return `${volid} is gone already`;
+  if (entry === undefined) return `${volid} was already removed`;
   // The decision is some seconds old, and the backup may have come into use since.
-  if (entry.protected) throw new FailedError('it has been protected meanwhile');
+  if (entry.protected) throw new FailedError('the backup is now protected');
   const inUse = volidsInUse(operations.running().filter(({ id }) => id !== op.id));
   if ([...inUse].some((used) => archiveOf(used) === archiveOf(volid)))
-    throw new FailedError('an operation has begun to use it meanwhile');
+    throw new FailedError('the backup is now in use by an operation');
   record.task = {
     node,
     type: 'imgdel',
     vmid: entry.vmid,
+    ...(current.type === 'qemu' ? { guest: current.type } : {}),
     requestedAt: runtime.clock.now(),
     before: [],
     upid: null,
@@ -100,7 +101,7 @@ async function removeBackup(
     // Whatever happened to the request, all that matters is whether the backup still exists.
     if ((await findListedBackup(context, api, node, volid)) !== undefined) throw error;
   }
-  return `${volid} is removed`;
+  return `${volid} removed`;
 }
 
 async function findListedBackup(

@@ -41,7 +41,7 @@ export async function releaseBackups(context: ActContext, guests: readonly Relea
     for (const volid of stillProtectedBackups(operations, name)) {
       if (archiveOf(volid) === archiveOf(next)) continue;
       const data = { volid, target: { cluster: at.cluster, node: at.node }, weProtected: true };
-      const what = `${volid} is not needed any more`;
+      const what = `${volid} no longer needs backup protection`;
       const own = beginManualOperation(
         context,
         guest,
@@ -53,7 +53,7 @@ export async function releaseBackups(context: ActContext, guests: readonly Relea
         endManualOperation(own, 'done', own.op.steps.at(-1)?.note ?? '');
       } catch (error) {
         rethrowUnlessStepFailed(error, context.signal);
-        endManualOperation(own, 'failed', `${messageOf(error)}; tried again tomorrow`);
+        endManualOperation(own, 'failed', `${messageOf(error)}; next attempt tomorrow`);
       }
     }
   }
@@ -82,12 +82,12 @@ async function releasePreOutageBackups(
 async function unprotect(context: OperationContext): Promise<StepNote> {
   const { op, guest, signal } = context;
   const { target, volid } = op.data;
-  if (target === null || volid === null) return 'nothing to lift';
+  if (target === null || volid === null) return { note: 'no backup protection to remove', result: 'skipped' };
   const api = await quorateApi(context, target.cluster);
   const { storage } = guestForCluster(guest, target.cluster).backup;
   const here = volidInCluster(guest, target.cluster, volid);
   const listed = await api.backups(target.node, storage, { signal });
   if (listed.some((b) => b.volid === here && b.protected)) return removeBackupProtection(context);
   op.data.weProtected = false;
-  return `${here} is not protected any more`;
+  return { note: `${here} is already unprotected or removed`, result: 'skipped' };
 }

@@ -40,7 +40,7 @@ export async function restoreWithRetry(
       if (readFailure.damaged) {
         await markDamaged(context, what.volid, readFailure.why);
         throw new DamagedBackupError(
-          `the backup is damaged, restores break off in it (${readFailure.why}): no failover uses it any more`,
+          `the backup is damaged and cannot be restored (${readFailure.why}); failovers no longer use it`,
           true,
         );
       }
@@ -52,5 +52,5 @@ export async function restoreWithRetry(
 
 /** Describes a restore that failed on a single node. */
 export function singleNodeFailureText({ node, why }: RestoreReadFailure, volid: string): string {
-  return `the restore breaks off inside ${volid} on ${node} (${why}). No other node has tried it, so it is not marked as damaged: the memory of ${node}, or its way to ${storageOf(volid)}, may be what is broken`;
+  return `the restore on ${node} failed while reading ${volid} (${why}). The backup is not marked as damaged because no other node has tried it; the cause may be the memory of ${node} or its connection to ${storageOf(volid)}`;
 }

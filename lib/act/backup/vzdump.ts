@@ -67,7 +67,7 @@ export async function createBackup(
       kind: 'note',
       level: 'warn',
       container: guest.name,
-      text: `${storage} holds as many backups of ${guestLabel(what)} as its retention keeps: PVE removes the oldest unprotected ones after this one`,
+      text: `${storage} has reached its retention limit for ${guestLabel(what)}; Proxmox VE removes the oldest unprotected backups after this one`,
     });
     return dump(true);
   });
@@ -80,10 +80,9 @@ export async function createBackup(
     throw new FailedError(`the vzdump of ${guestLabel(what)} on ${node} names no archive in its log`);
   const { listed } = await listBackupsViaNodes(api, [node], storage, signal, { patient: true });
   const entry = listed.find((b) => b.volid === volid);
-  if (entry === undefined)
-    throw new FailedError(`${volid} is not on ${storage}, although its vzdump ended well`);
+  if (entry === undefined) throw new FailedError(`${volid} is not on ${storage}, although vzdump succeeded`);
   if (entry.unfinished !== null)
-    throw new FailedError(`${volid} is not whole, although its vzdump ended well: ${entry.unfinished}`);
+    throw new FailedError(`${volid} is incomplete, although vzdump succeeded: ${entry.unfinished}`);
   // The size also serves to estimate the next backup.
   if (record.task !== null) record.task.bytes = entry.size;
   return { volid, at: entry.at, size: entry.size };

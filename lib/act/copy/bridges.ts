@@ -33,7 +33,7 @@ export async function assertBridges(
     const found = bridgeOf(actual[key] ?? '');
     if (found !== bridgeOf(net))
       throw new FailedError(
-        `${key} of ${guestLabel(copy)} on ${copy.node} is on bridge ${found ?? 'none'}, not on ${bridgeOf(net) ?? 'none'}`,
+        `${key} of ${guestLabel(copy)} on ${copy.node} is on bridge ${found ?? 'none'} instead of ${bridgeOf(net) ?? 'none'}`,
       );
   }
 }

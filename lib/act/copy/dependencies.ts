@@ -40,21 +40,21 @@ async function wait(context: OperationContext, { startedAt }: StepRecord): Promi
     const names = await unavailableDependencies(context);
     const waitedMs = clock.now() - startedAt;
     if (names.length === 0)
-      return `what ${op.container} needs has answered after ${formatDuration(waitedMs)}`;
-    const why = `${listed(names)} ${names.length === 1 ? 'does' : 'do'} not answer, and ${op.container} needs ${names.length === 1 ? 'it' : 'them'}`;
+      return `the dependencies of ${op.container} are up after ${formatDuration(waitedMs)}`;
+    const why = `${op.container} needs ${listed(names)}, which ${names.length === 1 ? 'does' : 'do'} not respond`;
     if (waitedMs >= WAIT_MAX_MS) {
-      const text = `${why}: after ${formatDuration(waitedMs)} it is started all the same`;
+      const text = `${why}; starting ${op.container} anyway after ${formatDuration(waitedMs)}`;
       reporter.report({ kind: 'note', level: 'warn', container: op.container, text });
       return text;
     }
     if (waitedMs >= DEFER_AFTER_MS && !isBeingRecovered(context, names))
       throw new DeferredError(
-        `${op.container}: its start has waited for ${formatDuration(waitedMs)}: ${why}`,
+        `${op.container}: start delayed for ${formatDuration(waitedMs)} because ${why}`,
         {
-          hint: `see to ${listed(names)}; each run of \`proxwarden check-and-failover\` asks again, and after ${formatDuration(WAIT_MAX_MS)} it is started all the same`,
+          hint: `check ${listed(names)}; each run of \`proxwarden check-and-failover\` retries, and starts ${op.container} anyway after ${formatDuration(WAIT_MAX_MS)}`,
         },
       );
-    await waitingFor(`${listed(names)} to answer`, clock.sleep(POLL_INTERVAL_MS, signal));
+    await waitingFor(`${listed(names)} to respond`, clock.sleep(POLL_INTERVAL_MS, signal));
   }
 }
 

@@ -30,7 +30,7 @@ async function deleteDevices(context: OperationContext, api: PveApi, copy: Guest
   const left = unwanted(await api.guestDetail(copy.node, copy.vmid, { signal }));
   if (left.length > 0)
     throw new FailedError(
-      `${guestLabel(copy)} on ${copy.node} still has ${left.join(', ')} after the removal`,
+      `${guestLabel(copy)} on ${copy.node} still has ${left.join(', ')}, although the removal was accepted`,
     );
   const text = `removed ${keys.join(', ')} from ${guestLabel(copy)}, as failover.acceptLoss allows`;
   reporter.report({ kind: 'note', level: 'info', container: op.container, text });
@@ -51,6 +51,6 @@ async function ejectMedia(context: OperationContext, api: PveApi, copy: GuestDet
     kind: 'note',
     level: 'info',
     container: context.op.container,
-    text: `${guestLabel(copy)} gets an empty CD-ROM drive: ${copy.node} may lack ${local.map(({ source }) => source).join(', ')}`,
+    text: `${guestLabel(copy)} gets an empty CD-ROM drive because ${copy.node} may not have ${local.map(({ source }) => source).join(', ')}`,
   });
 }

@@ -45,13 +45,16 @@ export async function runFinalSteps(context: OperationContext, copy: AttemptCopy
 export async function setOnboot(context: OperationContext, copy: AttemptCopy): Promise<StepNote> {
   const { op } = context;
   if (context.guest.failover.autostart === 'proxwarden')
-    return 'it stays off: ProxWarden starts the copy after a boot of its node (autostart: proxwarden)';
-  if (op.data.onboot !== true) return 'the original had onboot=0, so has the copy';
+    return {
+      note: 'onboot stays 0; ProxWarden starts the copy after its node boots (autostart: proxwarden)',
+      result: 'skipped',
+    };
+  if (op.data.onboot !== true) return { note: 'onboot stays 0, as on the original', result: 'skipped' };
   const api = await quorateApi(context, copy.cluster);
   const detail = await api.guestDetail(copy.node, copy.vmid, { signal: context.signal });
   if (!isCurrent(context, detail, copy))
     return warning(
-      `${guestLabel(copy)} on ${copy.node} is not the current copy any more: its onboot stays as it is`,
+      `${guestLabel(copy)} on ${copy.node} is no longer the current copy, so onboot was not changed`,
     );
   await setConfig(context, api, copy, { onboot: true });
   return `${guestLabel(copy)} has onboot=1`;
@@ -67,7 +70,7 @@ async function runAfterHooks(context: OperationContext, copy: AttemptCopy): Prom
   try {
     if (hooks.length > 0 && (await isSuperseded(context, copy)))
       return warning(
-        `${guestLabel(copy)} on ${copy.node} is not the current copy any more: they are not run`,
+        `${guestLabel(copy)} on ${copy.node} is no longer the current copy, so the hooks were not run`,
       );
     return await runHooks(context, 'after', hooks);
   } catch (error) {
@@ -99,6 +102,8 @@ async function backUpCopy(
     return made.volid;
   } catch (error) {
     if (isResumable(error, context)) throw error;
-    return warning(`the copy has no backup yet (${messageOf(error)}): \`proxwarden backup ${guest.name}\``);
+    return warning(
+      `the copy has no backup yet (${messageOf(error)}); run \`proxwarden backup ${guest.name}\``,
+    );
   }
 }

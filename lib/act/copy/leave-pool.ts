@@ -20,7 +20,7 @@ export async function leaveTestPool(context: OperationContext, copy: AttemptCopy
   const { cluster, node, vmid } = copy;
   const api = await quorateApi(context, cluster);
   const shell = inventory.clusters[cluster]?.shell ?? null;
-  const left = `${guestLabel(copy)} has left the pool ${DRILL_POOL}`;
+  const left = `${guestLabel(copy)} was removed from the pool ${DRILL_POOL}`;
   const stays = `${guestLabel(copy)} is still in the test pool, where the token has extra privileges; run \`${leavePoolCommand(vmid)}\` on a node`;
   try {
     if (shell !== null) {

@@ -81,7 +81,7 @@ export async function restoreManually(context: ActContext, request: ManualRestor
     guest,
     {
       kind: 'restore',
-      reason: 'a restore by hand',
+      reason: 'manual restore',
       action,
       data: { target: to, volid: backup.volid, backupAt: backup.at, backupSize: backup.size },
     },
@@ -132,7 +132,7 @@ async function plainRestore(
 ): Promise<string> {
   const { op, signal } = context;
   const { archived } = backup;
-  if (archived === null) throw new FailedError(`the config inside ${backup.volid} has not been read`);
+  if (archived === null) throw new FailedError(`the config in ${backup.volid} has not been read`);
   const description = composeDescription({
     sentence: `restored by hand from ${backup.volid} (${op.id}); it is not managed.`,
     line: null,

@@ -76,13 +76,13 @@ export async function disableOnbootByShell(
     });
     if (!isOff) op.data.guard = guard;
     return isOff
-      ? `${guestLabel(original)} has onboot=0 in its config: it will not start when ${node} returns`
+      ? `${guestLabel(original)} now has onboot=0 and stays stopped when ${node} is back online`
       : null;
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
     // If the outcome is unknown, the write may have succeeded, and a rollback must revert it.
     if (!(error instanceof PveError) || error.outcome !== 'unknown') op.data.guard = guard;
-    const text = `${guestLabel(original)} gets an HA guard, since its onboot could not be turned off: ${messageOf(error)}`;
+    const text = `${guestLabel(original)} gets an HA autostart block because onboot=0 could not be set: ${messageOf(error)}`;
     reporter.report({ kind: 'note', level: 'info', container: op.container, text });
     return null;
   }
@@ -162,13 +162,13 @@ export async function readOnbootConfig(
   original: CopyLocation,
 ): Promise<OnbootConfig> {
   const text = await runShellCommand(context, api, {
-    shell: shellOf(context, original.cluster, 'this'),
+    shell: shellOf(context, original.cluster),
     nodes: await shellNodes(context, api, original),
     what: `reading the config of ${guestLabel(original)}`,
     order: { kind: 'read-config', path: configPath(original.node, original) },
   });
   const [, sha1] = /^([0-9a-f]{40})\b/.exec(text) ?? [];
-  if (sha1 === undefined) throw new FailedError(`the config of ${guestLabel(original)} could not be read`);
+  if (sha1 === undefined) throw new FailedError(`cannot read the config of ${guestLabel(original)}`);
   const { onboot, description } = configFacts(configFromText(text.slice(text.indexOf('\n') + 1)));
   return { sha1, onboot, note: parseOnbootNote(description) };
 }
@@ -183,9 +183,9 @@ export async function writeOnbootConfig(
 ): Promise<void> {
   context.operations.assertLease(context.op);
   await runShellCommand(context, api, {
-    shell: shellOf(context, original.cluster, 'this'),
+    shell: shellOf(context, original.cluster),
     nodes: await shellNodes(context, api, original),
-    what: `change of the onboot of ${guestLabel(original)}`,
+    what: `change of onboot for ${guestLabel(original)}`,
     order: {
       kind: 'set-onboot',
       path: configPath(original.node, original),

@@ -41,29 +41,30 @@ export async function decideOwnVmid(
   const what = guestLabel({ vmid, type: copies.current?.type });
   const refuse = (why: string, flip: string | null = null): { own: null; gate: Gate } => ({
     own: null,
-    gate: { gate: 'vmid', ok: true, evidence: `a new one, not ${what}: ${why}`, flip },
+    gate: { gate: 'vmid', ok: true, evidence: `a new vmid instead of ${what}, because ${why}`, flip },
   });
   const entry = haEntryObstacle(view, vmid, 'ignored');
   if (entry !== null) return refuse(entry);
   const [ref] = guestsAt(view, vmid);
-  if (ref === undefined) return { own: { over: null }, gate: pass('vmid', `${what} again, which is free`) };
+  if (ref === undefined)
+    return { own: { over: null }, gate: pass('vmid', `returns to ${what}, whose vmid is free`) };
   const over = copies.superseded.find((i) => isSameLocation(i, { ...ref, cluster }));
-  if (over === undefined) return refuse(`${what} on ${ref.node} is no older copy of ${name}`);
+  if (over === undefined) return refuse(`${what} on ${ref.node} is not an older copy of ${name}`);
   const why =
     over.node === to.node
       ? await whyNotReplaced(context, guest, { copies, observation }, over)
-      : 'that is not its home';
+      : `it is not on the target node ${to.node}`;
   return why === null
     ? {
         own: { over },
         gate: pass(
           'vmid',
-          `${what} again: the older one holds nothing of its own and is replaced; its permissions, pool and jobs stay`,
+          `returns to ${what} and replaces the older copy, which has no unique data; permissions, pool and jobs are kept`,
         ),
       }
     : refuse(
-        `${copyName(over, cluster)} is kept: ${why}`,
-        `\`proxwarden cleanup ${name}\` deletes that one, seven days after the failover`,
+        `${copyName(over, cluster)} is kept (${why})`,
+        `run \`proxwarden cleanup ${name}\` to delete the older copy (possible seven days after the failover)`,
       );
 }
 
@@ -84,7 +85,7 @@ export async function replacesRetiredCopy(context: OperationContext, { over }: O
   );
   if (old === undefined) return false;
   const why = await whyNotReplaced(context, guest, { copies, observation }, old);
-  if (why !== null) throw new BlockedError(`${guest.name}: ${copyName(old)} is not replaced: ${why}`);
+  if (why !== null) throw new BlockedError(`${guest.name}: cannot replace ${copyName(old)}: ${why}`);
   return true;
 }
 
@@ -97,7 +98,7 @@ async function whyNotReplaced(
   const { inventory, runtime } = context;
   const state = context.state.read();
   const { current } = copies;
-  if (current === null) return 'no current copy is seen';
+  if (current === null) return 'no current copy was found';
   const macs = knownMacs(guest, current, observation, state.containers[guest.name]);
   const now = runtime.clock.now();
   const cleanupInput = { guest, copies, observation, inventory, state, macs, now };

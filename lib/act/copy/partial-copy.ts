@@ -39,9 +39,9 @@ export async function cleanUpOrDefer(
   // The restore or start was refused, or never requested.
   if (target === null || made?.task == null) return null;
   const { cluster, node } = target;
-  const later = `the next run has to ${todo} ${what} on ${node}`;
+  const later = `the next run will ${todo} ${what} on ${node}`;
   try {
-    if (await isBeingCreated(context, made, cluster)) return `${later}: its ${by} is still under way`;
+    if (await isBeingCreated(context, made, cluster)) return `${later}, because its ${by} is still running`;
     for (const step of steps) await runStep(context, step);
     return null;
   } catch (error) {
@@ -98,14 +98,14 @@ export async function discardPartialCopy(
   if (shell !== null)
     try {
       await runDiscardCommand(context, api, { shell, node, ...guest });
-      return `${guestLabel(guest)}, left over from its restore, is deleted`;
+      return `deleted ${guestLabel(guest)}, the leftover of an incomplete restore`;
     } catch (error) {
       rethrowUnlessRequestFailed(error, signal);
       // A worker that was killed may still be writing.
       if (canWait) throw error;
       why = ` (${messageOf(error)})`;
     }
-  op.data.remains = `only root can delete ${guestLabel(guest)}, which was cut off in the making${why}: on ${node}, \`${guestCommand(guest, 'unlock')} && ${destroyPartialCopyCommand(guest)}\``;
+  op.data.remains = `only root can delete ${guestLabel(guest)}, the leftover of an interrupted restore${why}; on ${node}, run \`${guestCommand(guest, 'unlock')} && ${destroyPartialCopyCommand(guest)}\``;
   operations.save(op);
   return op.data.remains;
 }
@@ -118,7 +118,7 @@ export async function runDiscardCommand(
   api: PveApi,
   { shell, node, ...guest }: GuestRef & { readonly shell: ShellConfig; readonly node: string },
 ): Promise<void> {
-  const what = `removal of what is left of ${guestLabel(guest)}`;
+  const what = `removal of the leftover ${guestLabel(guest)}`;
   await runShellCommand(context, api, {
     shell,
     nodes: [node],

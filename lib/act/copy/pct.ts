@@ -97,10 +97,10 @@ export async function restoreByPct(
       },
     );
   throw new PveError(
-    `pct restore of ${guestLabel(request)} on ${node} was begun, and no task of it is listed there`,
+    `pct restore of ${guestLabel(request)} on ${node} was started, but the node lists no task for it`,
     {
       outcome: 'unknown',
-      hint: 'the token needs Sys.Audit on / to see tasks of root@pam',
+      hint: 'grant the token Sys.Audit on /, which it needs to see tasks of root@pam',
     },
   );
 }

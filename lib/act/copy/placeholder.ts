@@ -4,6 +4,7 @@
  */
 import { isHalfRestored } from '../../decide/copies/half-restored.ts';
 import { BlockedError, PveError } from '../../util/errors.ts';
+import type { StepNote } from '../../model/step-note.ts';
 import { guestLabel, isTask } from '../../model/cluster/guest-kind.ts';
 import {
   composeDescription,
@@ -24,10 +25,11 @@ import { isTaskRunning } from './interrupted-restore.ts';
 export async function keepPartialAsPlaceholder(
   context: OperationContext,
   copy: Omit<AttemptCopy, 'epoch'>,
-): Promise<string> {
+): Promise<StepNote> {
   const api = await quorateApi(context, copy.cluster);
   const there = await readCopy(context, api, copy);
-  if (there?.lock !== null || !isHalfRestored(there)) return `${guestLabel(copy)} stays as it is`;
+  if (there?.lock !== null || !isHalfRestored(there))
+    return { note: `${guestLabel(copy)} is left unchanged`, result: 'skipped' };
   for (const task of await api.tasks(there.node, { vmid: copy.vmid, since: 0 }, { signal: context.signal }))
     if (isTask(task, 'restore') && (await isTaskRunning(context, api, task)))
       throw new BlockedError(`${guestLabel(copy)} is still being restored on ${there.node}`);
@@ -68,7 +70,7 @@ export async function keepAsPlaceholder(
     (await read()).tags.includes(RETIRED_TAG),
   );
   markCopyRemoved(op);
-  return `${name} stays on ${node}, unstarted, and keeps the permissions of its vmid until the next failback replaces it`;
+  return `${name} was never started and stays on ${node} to preserve the permissions of its vmid until the next failback replaces it`;
 }
 
 /** PVE responds to a change of an empty container's config with `missing 'arch'`, but writes the change anyway. */

@@ -42,14 +42,16 @@ export async function planRestore(
   const { name } = guest;
   const { start } = options;
   if (options.vmid !== undefined && !isVmid(options.vmid))
-    throw new InputError('--vmid needs a whole number from 100 to 999999999');
+    throw new InputError('--vmid must be an integer from 100 to 999999999');
   const observation = await observeGuestFresh(context, guest, { requestedBackup: options.backup });
   const seen = findCurrentCopy(context, guest, observation);
   const { current } = seen;
   refuseOutdated(guest, observation, current);
   if (start) assertMayStart(guest, seen, current, observation);
   else if (options.vmid === undefined)
-    throw new InputError('as which vmid? `restore NAME --vmid N`, or --start for the next copy');
+    throw new InputError(
+      'specify --vmid N to restore a stopped copy, or --start to restore and start the next copy',
+    );
   const epoch = nextEpoch(guest, observation.clusters[guest.cluster], current.epoch);
   const nextIn = (cluster: string): number | null =>
     cluster === guest.cluster
@@ -74,15 +76,13 @@ export async function planRestore(
   );
   const { to, bars, losses } = place;
   if (to === null || bars.length > 0)
-    throw new BlockedError(`${name} can't be restored: ${bars.map((bar) => bar.what).join('; ')}`, {
+    throw new BlockedError(`cannot restore ${name}: ${bars.map((bar) => bar.what).join('; ')}`, {
       hint: bars.find((bar) => bar.fix !== null)?.fix ?? undefined,
     });
   const vmid = vmidIn(to.cluster);
   if (vmid === null) throw new FailedError(`${name} has no free vmid in cluster ${to.cluster}`);
   if (options.vmid !== undefined && vmid !== options.vmid)
-    throw new InputError(
-      `the next copy of ${name} is ${guestLabel({ ...current, vmid })}: leave --vmid away`,
-    );
+    throw new InputError(`the next copy of ${name} is ${guestLabel({ ...current, vmid })}; omit --vmid`);
   const plan = {
     guest: place.guest,
     backup: chosen,
@@ -126,7 +126,7 @@ async function assertCouldStart(
   );
   if (refusal !== null)
     throw new BlockedError(
-      `${guest.name} was not restored, because the copy could not be started: ${refusal.reasons.join('; ')}`,
+      `${guest.name} was not restored because the copy would not be allowed to start: ${refusal.reasons.join('; ')}`,
       { hint: refusal.fix },
     );
 }
@@ -140,15 +140,18 @@ function assertMayStart(
 ): void {
   if (problems.length > 0 || pending.length > 0)
     throw new BlockedError(
-      `${name}: ${[...problems, ...pending.map((p) => `${guestLabel(p)} is an unfinished copy`)].join('; ')}`,
+      `${name}: ${[...problems, ...pending.map((p) => `${guestLabel(p)} is an incomplete copy`)].join('; ')}`,
     );
   if (detailOfCopy(observation, current)?.status === 'running')
-    throw new BlockedError(`${name}: ${guestLabel(current)} runs on ${current.node}, so no copy is started`, {
-      hint: `move it: \`proxwarden failover ${name} --planned\``,
-    });
+    throw new BlockedError(
+      `${name}: ${guestLabel(current)} is running on ${current.node}, so a copy cannot be started`,
+      {
+        hint: `to move it, run \`proxwarden failover ${name} --planned\``,
+      },
+    );
   if (mode !== 'protect')
-    throw new BlockedError(`${name} is mode: ${mode}, which never starts anything`, {
-      hint: `set mode: protect, or restore it stopped: \`proxwarden restore ${name} --vmid N\``,
+    throw new BlockedError(`${name} has mode: ${mode}, so ProxWarden never starts it`, {
+      hint: `set mode: protect, or run \`proxwarden restore ${name} --vmid N\` to restore it without starting it`,
     });
 }
 

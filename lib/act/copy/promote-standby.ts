@@ -65,11 +65,11 @@ export async function promoteStandby(
   const wrong = netsMismatch(nets, macs);
   if (wrong !== null || (Object.keys(nets).length > 0 && firstConnectedNet(nets) === null))
     throw new FailedError(
-      `${guestLabel(copy)} on ${copy.node} does not have the network of its original: ${wrong ?? 'its link is down'}`,
+      `${guestLabel(copy)} on ${copy.node} does not match the original's network config: ${wrong ?? 'its link is down'}`,
     );
   op.data.onboot ??= await originalHadOnboot(context, api, copy);
   markRestored(op);
-  return `the standby ${guestLabel(copy)} on ${copy.node}, which holds ${op.data.volid ?? '?'}, is the next copy`;
+  return `using the standby ${guestLabel(copy)} on ${copy.node}, restored from ${op.data.volid ?? '?'}`;
 }
 
 /** Protects the backup that the standby was made from, if it still exists. Nothing depends on that. */
@@ -83,7 +83,10 @@ export async function protectStandbyBackup(
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
     Object.assign(op.data, { volid: action.volid, backupAt: action.backupAt });
-    return `not needed: the standby holds it (${messageOf(error)})`;
+    return {
+      note: `not needed, because the standby already contains the data (${messageOf(error)})`,
+      result: 'skipped',
+    };
   }
 }
 
@@ -104,17 +107,17 @@ async function tryPromote(
   const line = there === null ? null : parseLineage(there.description);
   if (line?.container === op.container)
     throw new CancelledError(
-      `another runner is at it: ${line.operation} has taken ${guestLabel(copy)} on ${copy.node}`,
+      `another ProxWarden host is already using ${guestLabel(copy)} on ${copy.node} (operation ${line.operation})`,
     );
   const standby = there?.standby;
   const why =
     there === null || standby === undefined
-      ? 'it is not there any more'
+      ? 'it no longer exists'
       : standby.source === action.standby?.volid
         ? whyStandbyUnusable(standby, macs)
-        : `it holds ${standby.source} now`;
+        : `it now contains ${standby.source}`;
   if (there === null || standby === undefined || why !== null)
-    throw new StandbyUnusableError(`${standbyName(copy, copy.cluster)} can't be used: ${why ?? ''}`);
+    throw new StandbyUnusableError(`${standbyName(copy, copy.cluster)} cannot be used: ${why ?? ''}`);
   op.data.tested = standby.tested;
   operations.save(op);
   try {
@@ -135,7 +138,7 @@ async function tryPromote(
 }
 
 function unusableError(copy: AttemptCopy, cause: PveError): StandbyUnusableError {
-  return new StandbyUnusableError(`${standbyName(copy, copy.cluster)} can't be used: ${cause.message}`, {
+  return new StandbyUnusableError(`${standbyName(copy, copy.cluster)} cannot be used: ${cause.message}`, {
     cause,
   });
 }

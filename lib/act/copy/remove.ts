@@ -43,10 +43,10 @@ export async function removeCopy(
   let instead: string | null = null;
   const inspect = async (api: PveApi): Promise<string | null> => {
     const there = await readCopy(context, api, copy);
-    if (there === null) return `there is no ${guestLabel(copy)}`;
+    if (there === null) return `${guestLabel(copy)} does not exist`;
     return there.node === node
       ? release(there, api)
-      : `${guestLabel(copy)} is on ${there.node} by now, and stays`;
+      : `${guestLabel(copy)} has moved to ${there.node} and is kept`;
   };
   try {
     await runTask(context, record, {
@@ -78,12 +78,12 @@ export async function removeUnstarted(
 ): Promise<string> {
   const { op } = context;
   const name = guestLabel(copy);
-  if (op.data.startAsked) throw new FailedError(`${name} has been asked to start and is not destroyed`);
+  if (op.data.startAsked) throw new FailedError(`${name} is kept because its start was already requested`);
   const release: CopyRemoval['release'] = async (there, api) => {
     if (!isCopyOfOperation(context, there, copy, madeBy))
       return isRetired(there)
-        ? `${name} has not been replaced`
-        : `${name} belongs to somebody else, and stays`;
+        ? `${name} was not replaced`
+        : `${name} is kept because this operation did not create it`;
     await assertUnused(context, api, there);
     // The protection flag was restored from the archive.
     if (there.protection) await setConfig(context, api, there, { protection: false });
@@ -92,7 +92,7 @@ export async function removeUnstarted(
   const instead = await removeCopy(context, record, { copy, release });
   if (instead !== null) return instead;
   markCopyRemoved(op);
-  return `the unstarted ${name} is removed from ${copy.node}`;
+  return `deleted ${name} on ${copy.node}, which was never started`;
 }
 
 /**
@@ -108,9 +108,9 @@ export async function removePartialVm(
 ): Promise<StepNote> {
   const { op, signal } = context;
   const name = guestLabel(copy);
-  const done = `${name}, left over from its restore, is deleted`;
+  const done = `deleted ${name}, the leftover of an incomplete restore`;
   const release: CopyRemoval['release'] = async (there, api) => {
-    if (!isBareVm(there)) return `${name} is more than what a restore has left, and stays`;
+    if (!isBareVm(there)) return `${name} is kept because it is more than the leftover of a restore`;
     const tasks = await api.tasks(there.node, { vmid: copy.vmid, since: 0 }, { signal });
     const restores = tasks.filter((task) => isTask(task, 'restore'));
     for (const task of restores)
@@ -122,7 +122,7 @@ export async function removePartialVm(
     if (await discardByShell(context, api, copy)) return done;
     const free = disks.map((volid) => `pvesm free ${volid}`).join(' && ');
     // Journal this before the deletion, because a run that resumes after an interruption can no longer determine it.
-    op.data.remains = `${done}, but only root can delete its disks: on ${copy.node}, \`${free}\``;
+    op.data.remains = `${done}, but only root can delete its disks; on ${copy.node}, run \`${free}\``;
     op.data.disksLeftBy = copy.vmid;
     return null;
   };
@@ -177,15 +177,15 @@ async function assertUnused(
   const { node, vmid, status, description } = there;
   const what = `${guestLabel(there)} on ${node}`;
   if (parseLineage(description)?.phase !== 'restored')
-    throw new BlockedError(`${what} has been asked to start: it is not destroyed`);
+    throw new BlockedError(`${what} is kept because its start was already requested`);
   if (status !== 'stopped')
-    throw new BlockedError(`${what} is ${status ?? 'of unknown state'}: it is not destroyed`);
+    throw new BlockedError(`${what} is kept because its status is ${status ?? 'unknown'}`);
   // A manual start does not change the lineage line, so read the node's task list.
   const started = startedSinceRestore(await api.tasks(node, { vmid, since: 0 }, { signal }), op.data.tested);
   if (started !== undefined)
     throw new BlockedError(
-      `${what} has been started since its restore (${started.user}, ${started.type}) and may hold data: it is not destroyed`,
-      { hint: 'destroy it by hand if nobody needs what is in it' },
+      `${what} is kept because it was started after its restore (${started.user}, ${started.type}) and may contain new data`,
+      { hint: 'destroy it manually if you do not need its data' },
     );
 }
 

@@ -42,7 +42,7 @@ export async function restoreOnce(
   action: FailoverAction,
 ): Promise<string> {
   const { op, guest, operations } = context;
-  if (op.data.volid === null) throw new FailedError(`${op.container}: no backup has been chosen`);
+  if (op.data.volid === null) throw new FailedError(`${op.container}: no backup is selected`);
   const volid = volidInCluster(guest, copy.cluster, op.data.volid);
   const api = await quorateApi(context, copy.cluster);
   const archived = await api.archivedConfig(copy.node, volid, { signal: context.signal });
@@ -95,7 +95,7 @@ export async function restoreOnce(
   operations.save(op);
   context.turns.over();
   const over = action.ownVmid?.over ?? null;
-  return `${volid} restored on ${copy.node} as ${guestLabel(copy)}${over === null ? '' : `, in the place of the one before`}`;
+  return `${volid} restored on ${copy.node} as ${guestLabel(copy)}${over === null ? '' : `, replacing the older copy`}`;
 }
 
 /**
@@ -142,16 +142,16 @@ function assertOwnCopy(
     line.epoch === copy.epoch
   )
     throw new CancelledError(
-      `another runner is at it: ${line.operation} has made ${guestLabel(copy)} on ${there.node}, epoch ${line.epoch}`,
+      `another ProxWarden host has already created ${guestLabel(copy)} on ${there.node} (generation ${line.epoch}, operation ${line.operation})`,
     );
   // A restore writes the description at its end. Until then the copy has that of the guest that it replaces.
   if (isHalfRestored(there) && (line === null || isRetired(there)))
     throw new CancelledError(
-      `${guestLabel(copy)} is being made on ${there.node} right now: another runner may be at work`,
+      `${guestLabel(copy)} is already being created on ${there.node}, possibly by another ProxWarden host`,
     );
   if (!isCopyOfOperation(context, there, copy))
     throw new BlockedError(
-      `${op.container}: vmid ${copy.vmid} is taken by a guest on ${there.node} that this operation did not make: another runner may be at work`,
+      `${op.container}: vmid ${copy.vmid} is in use on ${there.node} by a guest that this operation did not create; another ProxWarden host may be active`,
       { cause },
     );
 }

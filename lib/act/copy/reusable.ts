@@ -54,7 +54,7 @@ export async function retainForReuse(
       previous: there.description,
     });
     await setConfig(context, api, copy, { description });
-    return `${guestLabel(copy)} stays on ${copy.node}, stopped, until ${op.container} answers: another failover need not restore it`;
+    return `${guestLabel(copy)} is kept stopped on ${copy.node} until ${op.container} is healthy, so that another failover can skip the restore`;
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
     await forgetAttemptAt(context, copy);
@@ -110,7 +110,7 @@ export async function adoptReusableCopy(
   op.data.onboot ??= await originalHadOnboot(context, api, copy);
   markRestored(op);
   turns.over();
-  return `${guestLabel(copy)} on ${copy.node} holds ${op.data.volid ?? '?'} already, restored by ${kept.operation ?? '?'}`;
+  return `reusing ${guestLabel(copy)} on ${copy.node}, which ${kept.operation ?? '?'} restored from ${op.data.volid ?? '?'}`;
 }
 
 /** Deletes a kept copy that cannot be reused, because it occupies the vmid and the disk space of the next copy. */

@@ -82,7 +82,7 @@ async function evaluateOnce(
   };
   const against = startObjections(start);
   if (against.length > 0) {
-    const text = `${input.guest.name}: ${guestLabel(input.copy)} on ${input.copy.node} is not started: ${against.map((objection) => objection.text).join('; ')}`;
+    const text = `${input.guest.name}: refusing to start ${guestLabel(input.copy)} on ${input.copy.node}: ${against.map((objection) => objection.text).join('; ')}`;
     const ofCopy = copyObjections(start).length === against.length;
     if (hiddenClusterProblems(start).length === against.length) throw new HiddenClusterError(text);
     if (against.every(({ lacksEvidence }) => lacksEvidence))
@@ -117,7 +117,9 @@ export function gatedStart(
       if (runtime.clock.now() >= provenUntil) provenUntil = await startGate(context, input);
       operations.assertLease(op);
       if (runtime.clock.now() >= provenUntil)
-        throw new MissingEvidenceError('the proof has grown old before the start could be asked for');
+        throw new MissingEvidenceError(
+          'the proof that no other copy is running expired before the start was requested',
+        );
       sending?.();
       return api.start(node, vmid, { signal });
     },
@@ -142,6 +144,6 @@ export async function stopGate(context: ActContext, guest: ProtectedGuest, at: C
   });
   if (problems.length > 0)
     throw new BlockedError(
-      `${guest.name}: ${guestLabel(at)} on ${at.node} is not stopped, because it could not be started again: ${problems.join('; ')}`,
+      `${guest.name}: ${guestLabel(at)} on ${at.node} was not stopped because it would not be allowed to start again: ${problems.join('; ')}`,
     );
 }

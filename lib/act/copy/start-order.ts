@@ -39,9 +39,9 @@ async function waitForEarlierStarts(context: OperationContext): Promise<string> 
     for (const { id } of earlier) before.add(id);
     const waited = runtime.clock.now() - from;
     if (earlier.length === 0)
-      return `others came first for ${formatDuration(waited)} (priority)${overtakenText(context, before)}`;
+      return `waited ${formatDuration(waited)} for guests that start first (priority)${overtakenText(context, before)}`;
     if (waited >= WAIT_MAX_MS)
-      return `${earlier[0]?.container ?? 'another one'} has not started within ${formatDuration(WAIT_MAX_MS)}: it is waited for no more`;
+      return `${earlier[0]?.container ?? 'another guest'} did not start within ${formatDuration(WAIT_MAX_MS)}; continuing without it`;
     await waitForSlotChange(context, false);
   }
 }
@@ -51,7 +51,7 @@ function overtakenText({ operations }: OperationContext, before: ReadonlySet<str
   const not = operations.list().operations.filter(({ id, status }) => before.has(id) && status !== 'done');
   return not.length === 0
     ? ''
-    : `; ${listed(not.map(({ container }) => container))} could not be started before it`;
+    : `; ${listed(not.map(({ container }) => container))} could not be started first`;
 }
 
 /**
@@ -71,7 +71,7 @@ export async function retryWhileNodeBoots<T>(
     } catch (error) {
       const booting = error instanceof BlockedError ? await bootingNode(context, at) : null;
       if (booting === null) throw error;
-      const text = `waits until ${booting} has booted, where an older copy of it is; what comes after it waits, too`;
+      const text = `waiting for ${booting} to boot because it has an older copy; guests later in the start order also wait`;
       if (!reported) reporter.report({ kind: 'note', level: 'info', container: op.container, text });
       reported = true;
     }

@@ -51,7 +51,7 @@ async function startNow(
     before.status === 'running' &&
     op.data.startAsked
   )
-    return `${guestLabel(copy)} runs on ${copy.node} already`;
+    return `${guestLabel(copy)} is already running on ${copy.node}`;
   const wasStartRequested = op.data.startAsked;
   const fromSilent = !action.sourceAlive && !wasStartRequested;
   const takenAt = copy.vmid === action.standby?.vmid ? op.data.takenAt : undefined;
@@ -79,7 +79,7 @@ async function startNow(
       throw new BlockedError(messageOf(error), { cause: error });
     if (sent && mayStillStart(error))
       throw new BlockedError(
-        `${messageOf(error)}; should that start arrive after all, a copy elsewhere would be the second one: no other node is tried`,
+        `${messageOf(error)}; no other node is tried, because the start may still take effect and cause split-brain`,
         { cause: error },
       );
     throw error;
@@ -122,9 +122,9 @@ export async function takeOverStopped(
     !isCopyOfOperation(context, after, copy) ||
     after.status === null
   )
-    throw new FailedError(`${guestLabel(copy)} can't be read on ${copy.node} after it has taken over`);
+    throw new FailedError(`cannot read ${guestLabel(copy)} on ${copy.node} after making it the current copy`);
   markVerified(op, runtime.clock.now());
-  return `${guestLabel(copy)} on ${copy.node} is the current one, ${after.status}`;
+  return `${guestLabel(copy)} on ${copy.node} is now the current copy (${after.status})`;
 }
 
 /**
@@ -147,7 +147,9 @@ async function markLive(
   const { op, operations, signal } = context;
   const detail = await api.guestDetail(copy.node, copy.vmid, { signal });
   if (!isCopyOfOperation(context, detail, copy))
-    throw new BlockedError(`${op.container}: ${guestLabel(copy)} on ${copy.node} is not ours any more`);
+    throw new BlockedError(
+      `${op.container}: ${guestLabel(copy)} on ${copy.node} no longer belongs to this operation`,
+    );
   requestStart(op, { vmid: copy.vmid, epoch: copy.epoch, since: context.runtime.clock.now() });
   operations.save(op);
   const description = copyNotes(context, copy, action, { phase: 'live', previous: detail.description });

@@ -16,7 +16,7 @@ export async function whyMayHoldUniqueData(
   const { cluster, node, vmid } = old;
   const api = apis.get(cluster);
   const detail = detailOf(observation.clusters[cluster], old);
-  if (api === undefined || detail === undefined) return `${guestLabel(old)} can't be read`;
+  if (api === undefined || detail === undefined) return `${guestLabel(old)} cannot be read`;
   try {
     const [tasks, snapshots] = await Promise.all([
       api.tasks(node, { vmid, since: 0 }, { signal }),

@@ -47,10 +47,10 @@ export async function verifyCopy(
       markVerified(op, now);
       if (isStatusOnly)
         return {
-          note: `${guestLabel(copy)} runs on ${copy.node} and stays up; ${STATUS_ONLY_TEXT}`,
+          note: `${guestLabel(copy)} keeps running on ${copy.node}; ${STATUS_ONLY_TEXT}`,
           result: 'only-runs',
         };
-      return `${guestLabel(copy)} runs on ${copy.node}, ${probes.filter((p) => p.ok).length} of ${probes.length} probes pass`;
+      return `${guestLabel(copy)} is running on ${copy.node}, ${probes.filter((p) => p.ok).length} of ${probes.length} checks pass`;
     }
     if (passingSince === null && now >= until) {
       const bad = probes.find((p) => !p.ok);
@@ -62,16 +62,16 @@ export async function verifyCopy(
       if (detail?.status === 'running' && isRefused && !probesFail(guest, probes)) {
         markVerified(op, now);
         return {
-          note: `${guestLabel(copy)} runs on ${copy.node}; its guest agent was not checked: ${unasked[0]?.reason ?? ''}`,
+          note: `${guestLabel(copy)} is running on ${copy.node}; its guest agent was not checked: ${unasked[0]?.reason ?? ''}`,
           result: probes.some((p) => p.ok) ? 'warning' : 'only-runs',
         };
       }
       if (detail?.status === 'running' && anyServiceResponse(guest, probes) !== null)
         throw new UnexpectedResponseError(
-          `${guestLabel(copy)} runs on ${copy.node} and answers, but not as its checks want${bad === undefined ? '' : ` (${bad.probe}: ${bad.reason})`}`,
+          `${guestLabel(copy)} is running on ${copy.node}, but its checks get an unexpected response${bad === undefined ? '' : ` (${bad.probe}: ${bad.reason})`}`,
         );
       throw new FailedError(
-        `${guestLabel(copy)} on ${copy.node} is ${detail?.status ?? 'of unknown state'}${bad === undefined ? '' : `, and ${bad.probe}: ${bad.reason}`}`,
+        `${guestLabel(copy)} on ${copy.node} is ${detail?.status ?? 'in an unknown state'}${bad === undefined ? '' : ` and fails its check (${bad.probe}: ${bad.reason})`}`,
       );
     }
     context.reporter.report({
@@ -82,7 +82,7 @@ export async function verifyCopy(
       ...progressOf({
         elapsedMs: runtime.clock.now() - begun,
         expectedMs: expected,
-        doing: `${guestLabel(copy)} is ${detail?.status ?? 'of unknown state'}, ${probes.filter((p) => p.ok).length} of ${probes.length} probes pass`,
+        doing: `${guestLabel(copy)} is ${detail?.status ?? 'in an unknown state'}, ${probes.filter((p) => p.ok).length} of ${probes.length} checks pass`,
       }),
     });
     await runtime.clock.sleep(VERIFY_EVERY_MS, signal);

@@ -40,15 +40,12 @@ export async function retryUntilEvidence<T>(
       if (op.data.weStopped && waited >= BUSY_NODE_TIMEOUT_MS) throw error;
       if (waited >= REPORT_AFTER_MS)
         throw new DeferredError(
-          `${messageOf(error)}; the copy has waited for that for ${formatDuration(waited)}`,
+          `${messageOf(error)}; the start has been waiting for ${formatDuration(waited)}`,
           {
-            hint: `${error.hint === undefined ? '' : `${error.hint}; `}the copy stays, and each run of \`proxwarden check-and-failover\` asks again`,
+            hint: `${error.hint === undefined ? '' : `${error.hint}; `}the copy is kept, and each run of \`proxwarden check-and-failover\` retries the start`,
             cause: error,
           },
         );
-      await waitingFor(
-        `what the start of ${op.container} has to know`,
-        clock.sleep(POLL_INTERVAL_MS, signal),
-      );
+      await waitingFor(`proof that ${op.container} is safe to start`, clock.sleep(POLL_INTERVAL_MS, signal));
     }
 }

@@ -120,9 +120,7 @@ async function nextCopy(context: OperationContext, action: FailoverAction): Prom
     vmid = vmidInOtherCluster(guest, cluster, (await api.resources({ signal })).guests);
   }
   if (vmid === null)
-    throw new FailedError(
-      `all vmids that a copy of ${op.container} may take in cluster ${cluster} are taken`,
-    );
+    throw new FailedError(`no vmid is free for a copy of ${op.container} in cluster ${cluster}`);
   op.data.vmid = vmid;
   op.data.target = { cluster, node };
   return { cluster, node, vmid, ...storedKind(action.from), epoch };
@@ -151,7 +149,7 @@ export async function runAttempts(
     const error = await runAttempt(context, copy, action);
     if (error === null) return { copy, otherwise: null };
     if (error instanceof StandbyUnusableError) {
-      const text = 'the backup is restored, since its standby could not be taken';
+      const text = 'the standby cannot be used; restoring the backup instead';
       Object.assign(op.data, { standbyGone: true, vmid: null, turn: !acquiresSlotLater(action, false) });
       reporter.report({ kind: 'note', level: 'warn', container: op.container, text });
       continue;
@@ -171,14 +169,14 @@ export async function runAttempts(
       return {
         status: 'error',
         whileAlive: true,
-        text: `${messageOf(error)}; ${guestLabel(copy)} on ${copy.node} was started ${formatDuration(served)} ago and may hold data since: it is left as it is, and no other copy is restored from the older backup`,
+        text: `${messageOf(error)}; ${guestLabel(copy)} on ${copy.node} was started ${formatDuration(served)} ago and may contain new data, so it is left unchanged and the backup is not restored again`,
       };
     failAttempt(op, errorToCause(error));
     if (last && started && !canRollBack && (await isCopyRunning(context, copy)))
       return {
         status: 'error',
         whileAlive: true,
-        text: `${allFailedText(context, action, `${copy.node}: ${messageOf(error)}`)}; ${guestLabel(copy)} on ${copy.node} is left running, since nothing else of ${op.container} runs: see why it does not answer, or whether its check is right`,
+        text: `${allFailedText(context, action, `${copy.node}: ${messageOf(error)}`)}; ${guestLabel(copy)} on ${copy.node} is left running because no other copy of ${op.container} is running; check its service, and whether its checks are correct`,
       };
     await endAttempt(context, copy, { action, last, next: last ? most : op.attempt + 1 });
     if (!last)
@@ -186,7 +184,7 @@ export async function runAttempts(
         kind: 'note',
         level: 'warn',
         container: op.container,
-        text: `${copy.node} failed (${messageOf(error)}); the next target is tried`,
+        text: `the attempt on ${copy.node} failed (${messageOf(error)}); trying the next target node`,
       });
   }
   const text = allFailedText(context, action);
@@ -202,8 +200,8 @@ function allFailedText({ op }: OperationContext, { from }: FailoverAction, last?
   const aside =
     op.data.moved === null
       ? ''
-      : `; the original's config is in ${movedConfigText({ op })}, its disks are on ${from.node}`;
-  return `all targets failed: ${tried}${aside}`;
+      : `; the original's config is in ${movedConfigText({ op })} and its disks are on ${from.node}`;
+  return `failed on all target nodes: ${tried}${aside}`;
 }
 
 /** Whether the copy's node reports it as running. Also false if the node cannot be read. */

@@ -67,7 +67,7 @@ export async function beginOperation(
   };
   const op = createOperation(context, guest, { kind, reason: decision.why, action, data }, (running) => {
     const why = action === null ? null : whyQueued(context, action, running);
-    if (why !== null) throw new QueuedError(`${guest.name} waits for its turn: ${why}`);
+    if (why !== null) throw new QueuedError(`${guest.name} is queued: ${why}`);
   });
   context.reporter.report({
     kind: 'operation-started',
@@ -98,14 +98,14 @@ export async function takeOverOperation(context: ActContext, op: Operation): Pro
   await waitForOwnerHeartbeat(context, op);
   if (!context.operations.claim(op))
     throw new LockedError(
-      `${op.id} (${op.container}) is being worked on by ${describeOwner(op.lease)}, or has just ended`,
-      { hint: `\`proxwarden history ${op.container}\` shows how far it is` },
+      `${op.id} (${op.container}) is being run by ${describeOwner(op.lease)}, or has just finished`,
+      { hint: `run \`proxwarden history ${op.container}\` to see its progress` },
     );
   context.reporter.report({
     kind: 'operation-resumed',
     operation: op.id,
     container: op.container,
-    after: lastCompletedStep(op, 'its beginning'),
+    after: lastCompletedStep(op),
     steps: stepsOf(op),
   });
 }
@@ -131,13 +131,13 @@ export async function executeOperation(context: ActContext, op: Operation): Prom
       context.operations.save(op);
       const more = runningTaskText(operation);
       throw new FailedError(
-        `${op.id} (${op.container}) was interrupted after ${lastCompletedStep(op)}; its progress is in the journal${more === null ? '' : `, ${more}`}`,
+        `${op.id} (${op.container}) was interrupted after ${lastCompletedStep(op)}; its progress is in the journal${more === null ? '' : `, and ${more}`}`,
         { hint: resumeHint(op), cause: error },
       );
     }
     if (error instanceof StateError)
       throw new StateError(
-        `${op.id} (${op.container}) has stopped after ${lastCompletedStep(op)}: ${messageOf(error)}; nothing more of it was asked for`,
+        `${op.id} (${op.container}) stopped after ${lastCompletedStep(op)}: ${messageOf(error)}; no further requests were sent`,
         { hint: resumeHint(op), cause: error },
       );
     if (error instanceof DeferredError) {
@@ -154,12 +154,12 @@ export async function executeOperation(context: ActContext, op: Operation): Prom
   return outcome;
 }
 
-function lastCompletedStep(op: Operation, none = 'no step'): string {
-  return op.steps.findLast((s) => s.status === 'done')?.name ?? none;
+function lastCompletedStep(op: Operation): string {
+  return op.steps.findLast((s) => s.status === 'done')?.name ?? 'its start';
 }
 
 function resumeHint(op: Operation): string {
-  return `the next \`proxwarden check-and-failover\` goes on with it, or \`proxwarden failover ${op.container} --resume ${op.id}\``;
+  return `the next \`proxwarden check-and-failover\` resumes it; to resume it now, run \`proxwarden failover ${op.container} --resume ${op.id}\``;
 }
 
 async function run(context: OperationContext): Promise<OperationOutcome> {
@@ -186,7 +186,7 @@ async function run(context: OperationContext): Promise<OperationOutcome> {
     await abandonCopy(context);
     return {
       status: 'error',
-      text: `it was begun ${formatAgo(op.createdAt, runtime.clock.now())}, too long ago to go on with it: see what there is of ${op.container} now`,
+      text: `the operation started ${formatAgo(op.createdAt, runtime.clock.now())} and is too old to resume; check which copies of ${op.container} exist and are running`,
     };
   }
   return op.kind === 'failover' ? runFailover(context, actionOf(op)) : runInPlace(context, op.kind);
@@ -197,10 +197,10 @@ export function assertDone(op: Operation, outcome: OperationOutcome): void {
   const text = `${op.container}: ${op.id} ${outcome.status}: ${outcome.text}`;
   if (outcome.status === 'error')
     throw new FailedError(text, {
-      hint: `\`proxwarden status ${op.container}\`; when it is mended, \`proxwarden ack ${op.container}\``,
+      hint: `run \`proxwarden status ${op.container}\`, fix the cause, then run \`proxwarden ack ${op.container}\``,
     });
   // A rollback after a failure counts as failed: the operator did not get the requested result.
   if (outcome.status === 'failed' || (outcome.status === 'cancelled' && op.data.undoing?.kind === 'failed'))
-    throw new FailedError(text, { hint: `\`proxwarden status ${op.container}\`` });
+    throw new FailedError(text, { hint: `run \`proxwarden status ${op.container}\`` });
   if (outcome.status === 'cancelled') throw new BlockedError(text);
 }

@@ -86,7 +86,7 @@ function preparationSteps(
   };
   const retired: Step = { name: 'retire', run: (c) => retire(c, action) };
   const moved: Step = { name: 'move config', run: (c) => moveConfig(c, action) };
-  // On an online node the proof (P2, stopped) requires onboot=0, so `retire`, which sets it, comes first. For a failed
+  // On an online node the proof (stopped) requires onboot=0, so `retire`, which sets it, comes first. For a failed
   // node the proof comes first. Moving a config includes its own proof.
   if (sameVmid) steps.push(protect, ...(action.sourceAlive ? [retired] : []), moved);
   else steps.push(...(action.sourceAlive ? [protect, retired, prove] : [prove, protect, retired]));
@@ -110,7 +110,7 @@ export async function runFailover(
   if (op.data.undoing !== null)
     return rollBack(context, action, causeToError(op.data.undoing), firstCopy(action, op));
   resetPreflight(op);
-  // If the cluster's offline report (P1) is not enough, these steps succeed only once the failed node is proven off.
+  // If the cluster's offline report (proof: unreachable) is not enough, these steps succeed only once the failed node is proven off.
   let isOff = !action.sourceAlive && requiredLevel(context.guest.failover) > 1;
   try {
     await waitForBackupSlot(context, action, () => preflight(context, action));
@@ -135,7 +135,7 @@ export async function runFailover(
   if (otherwise === null && action.stopped === undefined && op.data.verifiedAt !== answeredBefore)
     await recordServiceUp(
       context,
-      `it runs on ${copy.node} as ${guestLabel(copy)}, which is being backed up`,
+      `running on ${copy.node} as ${guestLabel(copy)}; its backup is in progress`,
     );
   const warnings = [...(await runFinalSteps(context, copy)), ...replicaNotes(context, action)];
   if (otherwise !== null)
@@ -143,14 +143,14 @@ export async function runFailover(
       status: 'error',
       whileAlive: true,
       text: [
-        `${otherwise}: it stays, because it may have served people since; see whether the check is right`,
+        `${otherwise}; the copy is kept because it may have served clients, so verify that the check is correct`,
         ...warnings,
       ].join('; '),
     };
   return {
     status: 'done',
     text: [
-      `${op.container} ${action.stopped === undefined ? 'runs' : 'is'} on ${copy.node} as ${guestLabel(copy)}${action.stopped === undefined ? '' : ', stopped as it was'}`,
+      `${op.container} ${action.stopped === undefined ? 'is running' : 'is'} on ${copy.node} as ${guestLabel(copy)}${action.stopped === undefined ? '' : ', stopped as before'}`,
       ...warnings,
     ].join('; '),
   };
@@ -168,7 +168,7 @@ function assertNotSuspended({ op, state, runtime }: OperationContext): void {
   const suspension = suspensionGate(state.read(), op, runtime.clock.now());
   if (suspension !== null)
     throw new CancelledError(
-      `ended before anything was stopped, powered off or restored: ${suspension.evidence}`,
+      `canceled before anything was stopped, powered off or restored: ${suspension.evidence}`,
     );
 }
 
@@ -212,17 +212,18 @@ async function countForLimits(
     s.containers[op.container] = { ...record, autoFailovers: [...withinDay, op.createdAt] };
   });
   if (others >= limit)
-    throw new BlockedError(`limits: ${counted(others, 'failover')} within the hour, the limit is ${limit}`);
+    throw new BlockedError(`limits: ${counted(others, 'failover')} in the last hour (limit ${limit})`);
 }
 
 async function retire(context: OperationContext, action: FailoverAction): Promise<StepNote> {
   const { op, operations } = context;
   const { from } = action;
-  if (action.retire === 'nothing-to-do') return `${guestLabel(from)} has no config in this cluster`;
+  if (action.retire === 'nothing-to-do')
+    return { note: `${guestLabel(from)} has no config in this cluster`, result: 'skipped' };
   if (action.retire === 'risk-accepted')
-    return `${guestLabel(from)} may start when ${from.node} returns: the inventory accepts that`;
+    return `${guestLabel(from)} may start when ${from.node} is back online; the inventory accepts this risk`;
   if (action.retire === 'onboot-known-off')
-    return `${guestLabel(from)} had onboot=0 when ${from.node} last answered: it stays down when that returns`;
+    return `${guestLabel(from)} had onboot=0 when ${from.node} last responded, so it stays stopped when the node is back online`;
   const api = await quorateApi(context, from.cluster);
   if (action.retire === 'onboot-off' || action.retire === 'config-moved') {
     await retireOnline(

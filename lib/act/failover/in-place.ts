@@ -36,7 +36,7 @@ export async function runInPlace(
   const other: { answers: ProbeResult | null } = { answers: null };
   const putBack = (answering: ProbeResult): void => void (other.answers = answering);
   const at = op.data.inPlace;
-  if (at === null) return { status: 'error', text: 'its journal does not say what to start' };
+  if (at === null) return { status: 'error', text: 'the journal does not name the guest to start' };
   const steps: Step[] = [
     ...(kind === 'restart' ? [{ name: 'stop', run: (c, r) => stopToRestart(c, r, at) } satisfies Step] : []),
     { name: 'start', run: (c, r) => startAgain(c, r, at, kind === 'restart' ? putBack : undefined) },
@@ -55,7 +55,7 @@ export async function runInPlace(
   if (suspension !== null)
     return {
       status: 'cancelled',
-      text: `ended before anything was done: ${suspension.evidence}`,
+      text: `canceled before anything was changed: ${suspension.evidence}`,
       calledOff: true,
     };
   try {
@@ -66,15 +66,16 @@ export async function runInPlace(
       return {
         status: 'error',
         whileAlive: true,
-        text: `${other.answers.probe} was answered while ${guestLabel(at)} was stopped (${other.answers.reason}): something else answers its check, so it is neither restarted again nor moved; correct the address in the inventory`,
+        text: `${other.answers.probe} got a response while ${guestLabel(at)} was stopped (${other.answers.reason}), so the check reaches another machine; the guest will not be restarted or failed over until you correct the address in the inventory`,
       };
-    const next = error instanceof UnexpectedResponseError ? '' : '; if it goes on failing, it is failed over';
+    const next =
+      error instanceof UnexpectedResponseError ? '' : '; if the guest keeps failing, it will be failed over';
     const calledOff = await wasNeverAttempted(context, at, error);
     return { status: 'cancelled', text: `${messageOf(error)}${next}`, calledOff };
   }
   return {
     status: 'done',
-    text: `${op.container} ${hasOnlyStatusCheck(context.guest) ? 'runs' : 'answers'} again on ${at.node}`,
+    text: `${op.container} ${hasOnlyStatusCheck(context.guest) ? 'is running' : 'passes its checks'} again on ${at.node}`,
   };
 }
 
@@ -122,9 +123,9 @@ async function resumeVm(context: OperationContext, record: StepRecord, at: Copy)
   const after = await api.guestDetail(node, vmid, { signal });
   if (after.standstill === 'no-room')
     throw new FailedError(
-      `${guestLabel(at)} stands still on ${node}, since ${fullStorageText(after)} has no room left: make some, then \`${guestCommand(at, 'resume')}\``,
+      `${guestLabel(at)} is paused on ${node} because ${fullStorageText(after)} is full; free some space, then run \`${guestCommand(at, 'resume')}\``,
     );
-  return `${guestLabel(at)} goes on where it stood still`;
+  return `${guestLabel(at)} resumed`;
 }
 
 async function startAgain(
@@ -137,7 +138,7 @@ async function startAgain(
   const { cluster, node, vmid } = at;
   const api = await quorateApi(context, cluster);
   if ((await api.guestDetail(node, vmid, { signal })).status === 'running')
-    return `${guestLabel(at)} runs on ${node}`;
+    return `${guestLabel(at)} is already running on ${node}`;
   if (record.task === null) await blockOlderCopies(context, at);
   await retryWhileNodeBoots(context, at, () =>
     runTask(context, record, {
@@ -152,7 +153,7 @@ async function startAgain(
   const after = await api.guestDetail(node, vmid, { signal });
   if (after.status !== 'running')
     throw new FailedError(
-      `${guestLabel(at)} on ${node} is ${after.status ?? 'of unknown state'} after its start`,
+      `${guestLabel(at)} on ${node} is ${after.status ?? 'in an unknown state'} after its start`,
     );
   return `${guestLabel(at)} started on ${node}`;
 }

@@ -2,7 +2,7 @@
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { decide } from '../../decide/decide.ts';
 import { withoutOwnCount } from '../../decide/limits.ts';
-import { copyKey } from '../../decide/copies/names.ts';
+import { copyKey, copyName } from '../../decide/copies/names.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { FailoverAction, FailoverRequest } from '../../model/decision.ts';
 import { choosePlacement } from '../../decide/target/placement.ts';
@@ -46,14 +46,14 @@ export async function preflight(context: OperationContext, action: FailoverActio
     target: action.target,
     brakesOff: isPastSafeRollback(op),
   });
-  if (decision?.kind === 'wait') throw new CancelledError(`not to be done now: ${decision.why}`);
+  if (decision?.kind === 'wait') throw new CancelledError(`postponed: ${decision.why}`);
   if (decision === undefined || decision.kind === 'none')
-    throw new CancelledError(`not needed any more: ${decision?.why ?? 'it is not in the inventory'}`);
+    throw new CancelledError(`no longer needed: ${decision?.why ?? 'the guest is not in the inventory'}`);
   if (decision.kind === 'blocked') throw new BlockedError(decision.why);
   if (decision.kind !== 'failover' || decision.action === null)
-    throw new CancelledError(`now a ${decision.kind} in place would do: ${decision.why}`);
+    throw new CancelledError(`a ${decision.kind} in place is now sufficient: ${decision.why}`);
   const changed = actionDifference(decision.action, action, guest.cluster);
-  if (changed !== null) throw new BlockedError(`things have changed since it was decided: ${changed}`);
+  if (changed !== null) throw new BlockedError(`the plan is out of date: ${changed}`);
   op.data.onboot ??= state.read().containers[guest.name]?.identity?.onboot ?? null;
   return `still wanted: ${decision.verdict.reason}`;
 }
@@ -88,23 +88,25 @@ function requestOf(action: FailoverAction, now: number): FailoverRequest | undef
 }
 
 function actionDifference(now: FailoverAction, then: FailoverAction, home: string): string | null {
-  const [is, was] = [copyKey(now.from, home), copyKey(then.from, home)];
-  if (is !== was) return `it is ${is} now, not ${was}`;
+  if (copyKey(now.from, home) !== copyKey(then.from, home)) {
+    const [is, was] = [now, then].map(({ from }) => `${copyName(from, home)} (generation ${from.epoch})`);
+    return `the current copy is now ${is}, not ${was}`;
+  }
   if (now.vmid !== then.vmid)
     return `the copy would be ${guestLabel({ ...now.from, vmid: now.vmid })}, not ${then.vmid}`;
   if (now.sourceAlive !== then.sourceAlive)
-    return now.sourceAlive ? `${now.from.node} answers again` : `${now.from.node} has fallen silent`;
+    return now.sourceAlive ? `${now.from.node} responds again` : `${now.from.node} no longer responds`;
   if ((now.stopped === undefined) !== (then.stopped === undefined))
     return now.stopped === undefined
-      ? `${guestLabel(now.from)} runs now`
-      : `${guestLabel(now.from)} is stopped now`;
+      ? `${guestLabel(now.from)} is now running`
+      : `${guestLabel(now.from)} is now stopped`;
   if (archiveOf(now.volid ?? '') !== archiveOf(then.volid ?? ''))
-    return `the backup would be ${now.volid ?? 'a fresh one'}, not ${then.volid ?? 'a fresh one'}`;
+    return `the backup would be ${now.volid ?? 'a new one'}, not ${then.volid ?? 'a new one'}`;
   const [to, before] = [targetLabel(now.target, home), targetLabel(then.target, home)];
-  if (to !== before) return `the target would be ${to}, not ${before}`;
+  if (to !== before) return `the target node would be ${to}, not ${before}`;
   // A shorter fence list is fine: an earlier failover may have fenced the node already.
   const more = now.fence.filter((node) => !then.fence.includes(node));
-  if (more.length > 0) return `it would fence ${more.join(', ')}, too`;
+  if (more.length > 0) return `${more.join(', ')} would also have to be fenced`;
   return null;
 }
 
@@ -116,7 +118,7 @@ export async function recheckTarget(
 ): Promise<string> {
   const { op, guest } = context;
   const { volid } = op.data;
-  if (volid === null) throw new FailedError(`${op.container}: no backup has been chosen`);
+  if (volid === null) throw new FailedError(`${op.container}: no backup is selected`);
   const observation = await observeLists(context, copy.cluster);
   const api = await quorateApi(context, copy.cluster);
   const there = volidInCluster(guest, copy.cluster, volid);
@@ -136,8 +138,8 @@ export async function recheckTarget(
     only: { cluster: copy.cluster, node: copy.node },
   });
   if (rejected[0] !== undefined)
-    throw new FailedError(`${copy.node} can't take it any more: ${rejected[0].why}`);
-  return `${copy.node} can take it`;
+    throw new FailedError(`${copy.node} is no longer a suitable target: ${rejected[0].why}`);
+  return `${copy.node} is still a suitable target`;
 }
 
 /** Reads only a cluster's resource lists, to compute its free capacity. Runs no service checks. */
@@ -148,7 +150,7 @@ async function observeLists(
   const api = apis.get(name);
   const cluster = inventory.clusters[name];
   if (api === undefined || cluster === undefined)
-    throw new FailedError(`cluster ${name} is not in the inventory any more`);
+    throw new FailedError(`cluster ${name} is no longer in the inventory`);
   const view = await clusterView({ api, cluster, runtime, signal, silences });
   return {
     version: 2,

@@ -123,7 +123,7 @@ export async function rollBack(
       context,
       action,
       stays,
-      'make that cluster reachable, or make sure that it is off and type `proxwarden fence confirm NODE`',
+      'make that cluster reachable, or verify that it is powered off and run `proxwarden fence confirm NODE`',
     );
   const [obstacle] = [
     ...unproven,
@@ -138,21 +138,21 @@ export async function rollBack(
   if (failures.size > 0)
     return {
       status: 'failed',
-      text: `${messageOf(cause)}; and it could not be undone: ${[...failures].map(([name, error]) => `${name}: ${messageOf(error)}`).join('; ')}`,
+      text: `${messageOf(cause)}; the rollback also failed: ${[...failures].map(([name, error]) => `${name}: ${messageOf(error)}`).join('; ')}`,
     };
   const { from } = action;
-  const text = `${messageOf(cause)}${op.data.weStopped ? `; ${guestLabel(from)} runs on ${from.node} again` : ''}`;
+  const text = `${messageOf(cause)}${op.data.weStopped ? `; ${guestLabel(from)} is running on ${from.node} again` : ''}`;
   // A copy whose node failed is no evidence that the checks are wrong.
   const unverified = stepsAt(op, 'verify').filter(({ status }) => status === 'failed');
   if (unverified.length > copiesAbandonedBy(context).filter(({ unstarted }) => unstarted !== true).length)
-    return { status: 'error', whileAlive: true, text: `${text}: ${failsEverywhereAdvice(context)}` };
+    return { status: 'error', whileAlive: true, text: `${text}; ${failsEverywhereAdvice(context)}` };
   if (cause instanceof ActionRequiredError) return { status: 'error', whileAlive: true, text };
   return { status: 'cancelled', text, next: cause instanceof ProxwardenError ? cause.hint : undefined };
 }
 
 /** Advice for a service that fails on every node. All copies share the same data and the same checks. */
 function failsEverywhereAdvice({ guest: { name, checks } }: OperationContext): string {
-  return `no copy has answered either, so see first whether the ${checks.length === 1 ? 'check is' : 'checks are'} right (\`proxwarden check ${name}\`)`;
+  return `no copy passed either, so run \`proxwarden check ${name}\` and verify that the ${checks.length === 1 ? 'check is' : 'checks are'} correct`;
 }
 
 /**
@@ -178,7 +178,7 @@ export async function withdrawCopy(
       // The partial copy occupies the vmid, so the original cannot have it back until an operator removes the copy.
       if (op.data.moved !== null) throw partialCopyError(context, copy);
       await recordAttempt(context, { ...attempt, unstarted: true });
-      return `${guestLabel(copy)} stays on ${copy.node}: its restore was cut short${there.lock === null ? '' : ', and it is locked'}`;
+      return `${guestLabel(copy)} is left on ${copy.node}${there.lock === null ? '' : ', locked,'} because its restore was interrupted`;
     }
     const message = op.data.startAsked
       ? await stopSource(context, record, { from: copy, hard: true })
@@ -189,11 +189,11 @@ export async function withdrawCopy(
     if (isResumable(error, context)) throw error;
     await pauseWithoutQuorum(context, action, error);
     if (!isUnreachableError(error)) throw error;
-    if (attempt === null) return `nothing was restored on ${copy.node}`;
+    if (attempt === null) return { note: `nothing was restored on ${copy.node}`, result: 'skipped' };
     // The config was moved, so the rollback cannot continue until that node recovers.
-    if (op.data.moved !== null) throw deferredError(context, action, error, `bring ${copy.node} back`);
+    if (op.data.moved !== null) throw deferredError(context, action, error, `bring ${copy.node} back online`);
     await recordAttempt(context, attempt);
-    return `${guestLabel(copy)} stays for now, since ${copy.node} does not answer (${messageOf(error)}); ProxWarden removes it when that node is back`;
+    return `${guestLabel(copy)} is left on ${copy.node}, which does not respond (${messageOf(error)}); ProxWarden removes it when the node is back online`;
   }
 }
 
@@ -221,11 +221,13 @@ export async function fenceUnreachableTarget(
 ): Promise<string> {
   const { apis, guest, signal } = context;
   const responds = await apis.get(cluster)?.nodeAnswers(node, { signal, timeoutMs: 3_000 });
-  return responds === true ? `${node} answers, and stays on` : fenceNode(context, guest, { cluster, node });
+  return responds === true
+    ? `${node} responds and is not fenced`
+    : fenceNode(context, guest, { cluster, node });
 }
 
 function recoverNodeAdvice({ inventory }: OperationContext, { cluster, node }: Target): string {
-  return `bring ${node} back, or ${powerOffAdvice(inventory, `${cluster}/${node}`)}`;
+  return `bring ${node} back online, or ${powerOffAdvice(inventory, `${cluster}/${node}`)}`;
 }
 
 /** `todo`: the operator's next step. */
@@ -236,9 +238,9 @@ function deferredError(
   todo: string,
 ): DeferredError {
   return new DeferredError(
-    `${op.container}: ${op.id} can't be undone yet, ${copyName(from)} stays stopped: ${messageOf(why)}`,
+    `${op.container}: cannot roll back ${op.id} yet, so ${copyName(from)} stays stopped: ${messageOf(why)}`,
     {
-      hint: `${todo}: the next \`proxwarden check-and-failover\` then starts ${guestLabel(from)} on ${from.node} again`,
+      hint: `${todo}; the next \`proxwarden check-and-failover\` then starts ${guestLabel(from)} on ${from.node} again`,
       cause: why,
     },
   );
@@ -246,9 +248,9 @@ function deferredError(
 
 function partialCopyError({ op }: OperationContext, { node, vmid, type }: AttemptCopy): DeferredError {
   return new DeferredError(
-    `${op.container}: ${op.id} can't be undone yet: ${guestLabel({ vmid, type })} on ${node} is left over from its restore, which was cut short`,
+    `${op.container}: cannot roll back ${op.id} yet because an interrupted restore left ${guestLabel({ vmid, type })} on ${node}`,
     {
-      hint: `on ${node}, \`${guestCommand({ vmid, type }, 'unlock')}\`, \`${guestCommand({ vmid, type }, 'destroy')}\` (which also deletes the permissions and pool membership of that vmid): the next \`proxwarden check-and-failover\` then puts the original back`,
+      hint: `on ${node}, run \`${guestCommand({ vmid, type }, 'unlock')}\` and \`${guestCommand({ vmid, type }, 'destroy')}\` (which also deletes the permissions and pool membership of that vmid); the next \`proxwarden check-and-failover\` then moves the original's config back`,
     },
   );
 }
@@ -258,16 +260,16 @@ async function rollBackGuard(
   record: StepRecord,
   action: FailoverAction,
   copy: AttemptCopy,
-): Promise<string> {
+): Promise<StepNote> {
   // Another ProxWarden host may have found our autostart block and rely on it for the copy that it restores or runs.
   const isOwn = copiesAbandonedBy(context).some(
     (left) => isSameLocation(left, copy) && left.unstarted === true,
   );
   const there = isOwn ? null : await readCopy(context, await quorateApi(context, copy.cluster), copy);
   if (there !== null && !isCopyOfOperation(context, there, copy))
-    return `the guard stays: ${guestLabel(copy)} on ${there.node} is another runner's copy, and needs it`;
+    return `the autostart block is kept for ${guestLabel(copy)} on ${there.node}, a copy created by another ProxWarden host`;
   if (action.standby !== undefined && (await hasCompetingCopy(context, action)))
-    return `the guard stays: another runner makes a copy, and needs it`;
+    return 'the autostart block is kept because another ProxWarden host is creating a copy';
   const api = await quorateApi(context, action.from.cluster);
   const isRemoved = await removeGuard(context, api, action.from, context.op.id);
   const message = await restoreOnbootByShell(context, record, api, action.from);
@@ -275,5 +277,7 @@ async function rollBackGuard(
   // Start the source even if no autostart block was left to remove: the process that removed it may have been killed
   // before the start.
   const started = action.sourceAlive ? null : await startUnguarded(context, record, api, action.from);
-  return `${isRemoved ? 'the guard is removed' : 'there is no guard to remove'}${started === null ? '' : `; ${started}`}`;
+  const note = isRemoved ? 'autostart block removed' : 'no autostart block to remove';
+  if (started !== null) return `${note}; ${started}`;
+  return isRemoved ? note : { note, result: 'skipped' };
 }

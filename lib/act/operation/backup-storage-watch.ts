@@ -26,7 +26,7 @@ export function watchBackupStorage(
     const begun = clock.now();
     try {
       await apis.get(cluster)?.backups(node, storage, { signal });
-      if (isReported) warn(`${storage} answers again, and the restore goes on`);
+      if (isReported) warn(`${storage} responds again; the restore continues`);
       silentSince = null;
       isReported = false;
     } catch {
@@ -35,7 +35,7 @@ export function watchBackupStorage(
       if (isReported || clock.now() - silentSince < REPORT_AFTER_MS) return;
       isReported = true;
       warn(
-        `the restore on ${node} waits for ${storage}, which has been silent for a minute: it goes on by itself when that answers again`,
+        `the restore on ${node} is waiting for ${storage}, which has not responded for a minute; it continues automatically when the storage responds`,
       );
     }
   }

@@ -33,8 +33,8 @@ export async function withCleanupSignal<T>(
     });
   } catch (error) {
     if (!(error instanceof DeadlineError)) throw error;
-    throw new FailedError(`clearing up has not ended within ${formatDuration(limitMs)}`, {
-      hint: 'the next `proxwarden check-and-failover` goes on with it',
+    throw new FailedError(`the cleanup did not finish within ${formatDuration(limitMs)}`, {
+      hint: 'the next `proxwarden check-and-failover` resumes it',
       cause: error,
     });
   }

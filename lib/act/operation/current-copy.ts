@@ -25,7 +25,7 @@ export function findCurrentCopy(
     throw new InconclusiveError(
       ...withSubject(
         name,
-        [`no node with quorum answers in cluster ${cluster}`, ...(view?.problems ?? [])].join('; '),
+        [`no node with quorum responds in cluster ${cluster}`, ...(view?.problems ?? [])].join('; '),
       ),
     );
   if (current === null)

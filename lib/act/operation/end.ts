@@ -104,7 +104,7 @@ function recordAfterOutcome(
 
 /** The health after a success. The checks have just passed, so the status table need not wait for the next run. */
 function healthyVerdict({ data }: Operation, now: number): Pick<GuestState, 'verdict' | 'lastHealthyAt'> {
-  return { verdict: { kind: 'healthy', reason: 'it answers' }, lastHealthyAt: data.verifiedAt ?? now };
+  return { verdict: { kind: 'healthy', reason: 'passes its checks' }, lastHealthyAt: data.verifiedAt ?? now };
 }
 
 function recordForNewCopy({ identity }: GuestState, copy: Copy | null): Partial<GuestState> {

@@ -60,7 +60,7 @@ export async function withFreeSpaceWatch<T>(
     if (error.outcome === 'refused') await Promise.all(watches.map((watch) => watch.checkLog()));
     const reason = watches.find(({ stoppedFor }) => stoppedFor !== null)?.stoppedFor ?? null;
     if (reason === null) throw error;
-    throw new PveError(`the ${taskName(restore.task)} was stopped, because ${reason}`, {
+    throw new PveError(`the ${taskName(restore.task)} was stopped because ${reason}`, {
       outcome: error.outcome,
       cause: error,
     });
@@ -103,7 +103,7 @@ class FreeSpaceWatch {
           if (error.outcome === 'refused' && clock.now() - readAt >= UNREADABLE_REPORT_MS)
             this.#report(
               'unread',
-              `the restore can't be stopped before ${this.#place()} is full: ${error.message}`,
+              `cannot monitor the free space of ${this.#place()}, so the restore may fill it: ${error.message}`,
             );
         }
         await clock.sleep(pauseMs, signal);
@@ -120,10 +120,10 @@ class FreeSpaceWatch {
     if (this.#reported.has('full') || (this.#last !== null && this.#last.type !== 'lvmthin')) return;
     try {
       const log = await api.taskLog(upid, { signal });
-      if (log.some((line) => WRITE_FAILED.test(line))) this.#alert('probably ran full');
+      if (log.some((line) => WRITE_FAILED.test(line))) this.#alert('probably filled up');
     } catch (error) {
       rethrowUnlessRequestFailed(error, signal);
-      this.#report('unread', `whether ${this.#place()} ran full is unknown: ${error.message}`);
+      this.#report('unread', `cannot determine whether ${this.#place()} filled up: ${error.message}`);
     }
   }
 
@@ -136,7 +136,7 @@ class FreeSpaceWatch {
     const free = freeBytes(status);
     const isFull = free <= status.total * PRECISION;
     const margin = free - abortThreshold(status);
-    if (isFull) this.#alert('ran full');
+    if (isFull) this.#alert('filled up');
     // A restore whose disks were reserved at its start takes no more space.
     if (isFull || (margin < 0 && before !== null && free < freeBytes(before))) await this.#stop(free);
     return Math.min(Math.max(margin / FASTEST_BYTES_PER_MS, POLL_MIN_MS), POLL_MAX_MS);

@@ -21,7 +21,7 @@ export function recordHandOver({ operations, reporter }: ActContext, op: Operati
     kind: 'note',
     level: 'warn',
     container: op.container,
-    text: `${op.id} was handed over ${before} times, and each time its process was ended before it got any further: it is carried out in this run. In a systemd unit --detach needs KillMode=process`,
+    text: `${op.id} was detached ${before} times, and each process was killed before it made progress; continuing in this run. To use --detach in a systemd unit, set KillMode=process`,
   });
   return false;
 }

@@ -52,7 +52,10 @@ export async function waitForOwnerHeartbeat(
   op: Operation,
 ): Promise<void> {
   if (operations.isRemoteLeaseExpired(op))
-    await waitingFor(`a sign of life from the runner of ${op.id}`, runtime.clock.sleep(WATCH_MS, signal));
+    await waitingFor(
+      `a heartbeat from the ProxWarden host that runs ${op.id}`,
+      runtime.clock.sleep(WATCH_MS, signal),
+    );
 }
 
 /** All aborts share this error, because abort() without a reason allocates a new one each time. */

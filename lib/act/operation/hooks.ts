@@ -54,8 +54,10 @@ export async function runHooks(
     // Redact before truncating, because a truncated secret would not be recognized.
     const message = plainText(redact(result.stderr.trim() || result.stdout.trim()).split('\n')[0] ?? '', 200);
     throw new FailedError(
-      `hook ${hook.path} ${result.failure ?? `ended with ${result.exitCode ?? 'a signal'}`}${message === '' ? '' : `: ${message}`}`,
+      `hook ${hook.path} ${result.failure ?? (result.exitCode === null ? 'was killed by a signal' : `exited with code ${result.exitCode}`)}${message === '' ? '' : `: ${message}`}`,
     );
   }
-  return hooks.length === 0 ? { note: 'none', result: 'skipped' } : `${hooks.length} ended well`;
+  return hooks.length === 0
+    ? { note: 'no hooks configured', result: 'skipped' }
+    : `${hooks.length} of ${hooks.length} succeeded`;
 }

@@ -11,9 +11,9 @@ export function guestFromJournal(op: Operation): ProtectedGuest {
   const entry = StoredGuest.safeParse(op.entry);
   if (entry.success) return entry.data;
   throw new StateError(
-    `${op.id} (${op.container}) can't be gone on with: its journal does not hold the inventory's entry any more — ${op.container} is not touched meanwhile`,
+    `cannot resume ${op.id} (${op.container}) because its journal has no valid inventory entry; ProxWarden takes no action on ${op.container} until this is fixed`,
     {
-      hint: 'restore the journal from a backup or, once you have seen in the cluster how far it got, move it away',
+      hint: 'restore the journal from a backup, or check in the cluster how far the operation got and then move the journal out of the state directory',
     },
   );
 }

@@ -65,7 +65,7 @@ function interruptedStep({ op }: OperationContext): { record: StepRecord; task: 
 /** Describes the PVE task that is still running for an interrupted operation; null if there is none. */
 export function runningTaskText(context: OperationContext): string | null {
   const cut = interruptedStep(context);
-  return cut === null ? null : `the ${taskName(cut.task)} goes on meanwhile`;
+  return cut === null ? null : `the ${taskName(cut.task)} is still running`;
 }
 
 /**
@@ -76,15 +76,18 @@ export function leaveToNextRun(context: OperationContext): never {
   const { op, operations } = context;
   const cut = interruptedStep(context);
   if (cut === null) {
-    const text = `${op.id} (${op.container}) was interrupted; nothing of it goes on`;
+    const text = `${op.id} (${op.container}) was interrupted; none of its tasks is running`;
     endManualOperation(context, 'cancelled', text);
     throw new FailedError(text);
   }
   operations.save(op);
   const { node, upid } = cut.task;
-  throw new FailedError(`${op.id} (${op.container}) was interrupted; the ${taskName(cut.task)} goes on`, {
-    hint: `the next \`proxwarden check-and-failover\` waits for its end${upid === null ? '' : `; to stop it: \`pvesh delete /nodes/${node}/tasks/${upid}\``}`,
-  });
+  throw new FailedError(
+    `${op.id} (${op.container}) was interrupted; the ${taskName(cut.task)} is still running`,
+    {
+      hint: `the next \`proxwarden check-and-failover\` waits for the task to finish${upid === null ? '' : `; to stop it, run \`pvesh delete /nodes/${node}/tasks/${upid}\``}`,
+    },
+  );
 }
 
 /**
@@ -105,7 +108,7 @@ export async function cancelInterruptedTask(
     kind: 'note',
     level: 'warn',
     container: op.container,
-    text: `interrupted: the ${taskName(cut.task)} is being stopped; Ctrl-C once more leaves it running`,
+    text: `interrupted, stopping the ${taskName(cut.task)}; press Ctrl-C again to leave it running`,
   });
   return withCleanupSignal(context, (own) => stopInterruptedTask(own, cut, { step, cluster }));
 }
@@ -150,10 +153,10 @@ async function leftoverLockText(
     const { lock } = await (await quorateApi(context, cluster)).guestDetail(node, vmid);
     return lock === null
       ? ''
-      : `, and ${guestLabel({ vmid, type })} is still locked (${lock}): \`${guestCommand({ vmid, type }, 'unlock')}\` on ${node}`;
+      : `, and ${guestLabel({ vmid, type })} is still locked (${lock}); run \`${guestCommand({ vmid, type }, 'unlock')}\` on ${node}`;
   } catch (error) {
     if (!(error instanceof ProxwardenError)) throw error;
-    return `; whether ${guestLabel({ vmid, type })} is still locked can't be read: ${messageOf(error)}`;
+    return `; cannot check whether ${guestLabel({ vmid, type })} is still locked: ${messageOf(error)}`;
   }
 }
 
@@ -165,18 +168,18 @@ async function leftoverLockText(
 export async function finishInterrupted(context: OperationContext): Promise<OperationOutcome> {
   const { op, operations, guest, signal } = context;
   const cut = interruptedStep(context);
-  const notRepeated = `a cut ${op.kind} is not repeated`;
+  const notRepeated = `an interrupted ${op.kind} is not repeated`;
   if (cut === null) return { status: 'cancelled', text: notRepeated };
   const cluster = op.data.target?.cluster ?? op.data.inPlace?.cluster ?? guest.cluster;
   const name = taskName(cut.task);
   try {
     const task = await adoptTask(context, cut.record, { cluster, endsWithNode: true });
-    if (task === null) return { status: 'cancelled', text: `no ${name} was begun; ${notRepeated}` };
+    if (task === null) return { status: 'cancelled', text: `no ${name} was started; ${notRepeated}` };
     await awaitTask(context, cut.record, { cluster, endsWithNode: true });
     const log = await (await quorateApi(context, cluster)).taskLog(task.upid, { signal });
     cut.record.status = 'done';
     cut.record.note =
-      createdArchive(log, guestForCluster(guest, cluster).backup.storage) ?? `the ${name} has ended well`;
+      createdArchive(log, guestForCluster(guest, cluster).backup.storage) ?? `the ${name} succeeded`;
     operations.save(op);
     const whole = op.kind === 'backup' || (op.kind === 'restore' && op.action === null);
     return whole

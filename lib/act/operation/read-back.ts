@@ -56,8 +56,8 @@ export async function pollForEffect<T>(
       if (signal?.aborted === true || !isUnreachableError(error)) throw error;
       if (clock.now() - lastResponseAt >= UNREACHABLE_TIMEOUT_MS)
         throw new PveError(
-          `ProxWarden does not know whether the ${what} was carried out${cause === undefined ? '' : ` (${messageOf(cause)})`}: ${messageOf(error)}`,
-          { outcome: 'unknown', hint: 'look there before anything else is done', cause: error },
+          `cannot determine whether the ${what} took effect${cause === undefined ? '' : ` (${messageOf(cause)})`}: ${messageOf(error)}`,
+          { outcome: 'unknown', hint: 'check the result in Proxmox VE before you continue', cause: error },
         );
     }
     await clock.sleep(POLL_INTERVAL_MS, signal);
@@ -120,7 +120,7 @@ export async function setConfig(
   const { vmid } = guest;
   await writeAndVerify(context, {
     api,
-    what: `change of the configuration of ${guestLabel(guest)} on ${node}`,
+    what: `config change of ${guestLabel(guest)} on ${node}`,
     write: () => retryWhileConfigLocked(context, () => api.setConfig(node, vmid, changes, { signal })),
     isApplied: async () => {
       const now = await api.guestDetail(node, vmid, { signal });
@@ -165,7 +165,7 @@ export async function setProtection(
   const { signal } = context;
   await writeAndVerify(context, {
     api,
-    what: `${on ? 'protection' : 'release'} of ${volid}`,
+    what: `${on ? 'protection' : 'removal of the protection'} of ${volid}`,
     write: () => api.protectBackup(node, volid, on, { signal }),
     isApplied: async () =>
       (await api.backups(node, storage, { signal })).some((b) => b.volid === volid && b.protected === on),

@@ -38,7 +38,7 @@ export async function runReconcileOperation(
       kind: 'note',
       level: 'warn',
       container: guest.name,
-      text: `${reason}: ${messageOf(error)}; the next run tries again`,
+      text: `${reason}: ${messageOf(error)}; the next run retries`,
     });
   }
   operations.save(op);

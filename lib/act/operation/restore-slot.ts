@@ -96,15 +96,15 @@ async function waitForSlot(
     const now = clock.now();
     const suspension = suspensionGate(state.read(), op, now);
     if (suspension !== null)
-      throw new CancelledError(`ended before anything was restored: ${suspension.evidence}`);
+      throw new CancelledError(`canceled before anything was restored: ${suspension.evidence}`);
     const { why, alone, left } = tryAcquireSlot(context, action);
-    if (why === null) return `others were being restored for ${formatDuration(now - from)}`;
+    if (why === null) return `waited ${formatDuration(now - from)} for other restores`;
     leftAt = left ? (leftAt ?? now) : null;
     // An operation that has stopped in this process can be resumed only after the process exits.
     if (leftAt !== null && now - leftAt >= UNOWNED_AFTER_MS)
-      throw new DeferredError(`${op.container}: ${why}, and nobody goes on with it in this run`);
+      throw new DeferredError(`${op.container}: ${why}, and this run does not resume that operation`);
     if (now - from >= WAIT_MAX_MS)
-      throw new CancelledError(`its turn has not come within ${formatDuration(WAIT_MAX_MS)}: ${why}`);
+      throw new CancelledError(`timed out after ${formatDuration(WAIT_MAX_MS)} in the restore queue: ${why}`);
     if (now - checkedAt >= RECHECK_MS) {
       await recheck();
       checkedAt = clock.now();

@@ -27,7 +27,7 @@ export function busyGuests(context: Pick<ActContext, 'operations' | 'inventory'>
     for (const name of problem.container === null
       ? Object.keys(context.inventory.guests)
       : [problem.container])
-      busy.set(name, `in ${problem.path} (which can't be read)`);
+      busy.set(name, `in ${problem.path} (unreadable)`);
   const pendingCopies = running.map(pendingCopyOf).filter((copy) => copy !== null);
   const moving = new Set(running.filter(isPlannedDowntime).map((op) => op.container));
   return { busy, moving, pendingCopies, cut: running, problems: problems.map((p) => p.message) };
@@ -43,11 +43,11 @@ function isPlannedDowntime({ kind, data }: Operation): boolean {
 export function refuseBusy(
   context: Pick<ActContext, 'operations' | 'inventory'>,
   { name }: Pick<ProtectedGuest, 'name'>,
-  hint = `\`proxwarden status ${name}\``,
+  hint = `run \`proxwarden status ${name}\``,
 ): void {
   const runningId = busyGuests(context).busy.get(name);
   if (runningId !== undefined)
-    throw new LockedError(...withSubject(name, `operation ${runningId} is under way`, { hint }));
+    throw new LockedError(...withSubject(name, `operation ${runningId} is in progress`, { hint }));
 }
 
 /** Describes the failover or the node-failure rehearsal that is in progress; null if there is none. */
@@ -59,7 +59,7 @@ export function failoverUnderWay(context: ActContext): string | null {
     .find(({ kind, data }) => kind === 'rehearsal' && data.left !== true);
   return rehearsal === undefined
     ? null
-    : `the death of ${rehearsal.container} is being rehearsed (${rehearsal.id})`;
+    : `a failure of ${rehearsal.container} is being rehearsed (${rehearsal.id})`;
 }
 
 /**

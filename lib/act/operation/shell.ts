@@ -9,12 +9,12 @@ import { plainText } from '../../util/text.ts';
 import type { ActContext } from './context.ts';
 import { hostIn } from '../../util/url.ts';
 
-/** The root shell settings for a cluster's nodes. Throws FailedError if the inventory has none. */
-export function shellOf({ inventory }: ActContext, cluster: string, purpose: string): ShellConfig {
+/** The root shell settings for a cluster's nodes. Throws FailedError if there are none. `setting` requires the shell. */
+export function shellOf({ inventory }: ActContext, cluster: string, setting?: string): ShellConfig {
   const shell = inventory.clusters[cluster]?.shell ?? null;
   if (shell === null)
-    throw new FailedError(`the inventory names no shell for the nodes of ${cluster}`, {
-      hint: `add shell: { ssh: { … } } beside api, or take ${purpose} away`,
+    throw new FailedError(`no root shell is configured for cluster ${cluster}`, {
+      hint: `add shell: { ssh: { … } } next to api in the inventory${setting === undefined ? '' : `, or remove ${setting}`}`,
     });
   return shell;
 }
@@ -59,11 +59,14 @@ export async function runShellCommand(
       throw new PveError(`${what}: ${plainText(result.output, 300) || `exit ${result.exitCode}`}`, {
         outcome: 'refused',
       });
-    throw new PveError(`${what}: ${result.kind === 'unknown' ? result.why : 'it goes on'}`, {
-      outcome: 'unknown',
-    });
+    throw new PveError(
+      `${what}: ${result.kind === 'unknown' ? result.why : 'the command is still running'}`,
+      {
+        outcome: 'unknown',
+      },
+    );
   }
-  throw new PveError(`${what}: ${reasons.join('; ') || 'no node to do it on'}`, {
+  throw new PveError(`${what}: ${reasons.join('; ') || 'no node is available'}`, {
     outcome: 'not-sent',
     hint,
   });
@@ -80,7 +83,7 @@ export async function resolveNodeAddress(api: PveApi, node: string, signal?: Abo
       if (ip !== null) return ip;
       if (view.node === node) return hostIn(view.endpoint);
     }
-  throw new PveError(`the address of ${node} is not known`, { outcome: 'not-sent' });
+  throw new PveError(`the address of ${node} is unknown`, { outcome: 'not-sent' });
 }
 
 /**

@@ -90,7 +90,7 @@ export class NoQuorumError extends FailedError {}
 /** The API of the cluster, with writes going to an endpoint whose view is quorate now (rule 4). */
 export async function quorateApi(context: ActContext, cluster: string): Promise<PveApi> {
   const api = context.apis.get(cluster);
-  if (api === undefined) throw new FailedError(`cluster ${cluster} is not in the inventory any more`);
+  if (api === undefined) throw new FailedError(`cluster ${cluster} is no longer in the inventory`);
   const requestViews = () => api.endpoints.map((e) => api.endpointView(e, { signal: context.signal }));
   let viewRequests = requestViews();
   let quorate = await firstQuorate(viewRequests);
@@ -101,9 +101,9 @@ export async function quorateApi(context: ActContext, cluster: string): Promise<
   }
   if (quorate === undefined)
     throw new NoQuorumError(
-      `no endpoint of cluster ${cluster} has quorum: ${(await Promise.all(viewRequests)).map((v) => `${v.endpoint} ${v.error ?? 'has none'}`).join('; ')}`,
+      `no endpoint of cluster ${cluster} has quorum: ${(await Promise.all(viewRequests)).map((v) => `${v.endpoint} ${v.error ?? 'has no quorum'}`).join('; ')}`,
       {
-        hint: 'nothing is written without quorum; the operation goes on when it is back',
+        hint: 'nothing is written without quorum; the operation resumes when quorum is restored',
       },
     );
   api.useEndpoint(quorate.endpoint);

@@ -112,6 +112,7 @@ export async function awaitTask(
     clock,
     signal: context.signal,
     limitMs: request.limitMs ?? TASK_LIMIT_MS,
+    guest: task.guest ?? 'lxc',
     ...(request.endsWithNode === true
       ? { isDown: () => isOffline(context, request.cluster, task.node) }
       : {}),
@@ -130,7 +131,7 @@ export async function awaitTask(
           ...message,
           elapsedMs: sinceMs + elapsedMs,
           expectedMs: expected,
-          doing: silent === null ? message.phase : `no answer about it: ${silent}`,
+          doing: silent === null ? message.phase : `task status unavailable: ${silent}`,
         }),
       });
     },
@@ -217,7 +218,7 @@ async function requestTask(
       record.task = null;
       if (!lost || attempt > 1)
         throw lost
-          ? new PveError(`${messageOf(error)}; it is proven that no ${what} was begun`, {
+          ? new PveError(`${messageOf(error)}; verified that no ${what} was started`, {
               outcome: 'not-sent',
               cause: error,
             })
@@ -226,7 +227,7 @@ async function requestTask(
         kind: 'note',
         level: 'info',
         container: op.container,
-        text: `${record.name}: ${messageOf(error)}; no ${what} was begun, it is asked for again`,
+        text: `${record.name}: ${messageOf(error)}; no ${what} was started, retrying`,
       });
     }
   }
@@ -270,7 +271,7 @@ async function findTask(
     poll: async () => {
       const api = await quorateApi(context, request.cluster);
       if (request.endsWithNode === true && (await isOffline(context, request.cluster, task.node)))
-        throw new PveError(`${task.node} is offline, and the task has ended with it`, {
+        throw new PveError(`${task.node} is offline, so the task is no longer running`, {
           outcome: 'refused',
         });
       const listed = await api.tasks(
@@ -292,7 +293,7 @@ async function findTask(
     kind: 'note',
     level: 'info',
     container: op.container,
-    text: `${record.name}: the running task ${found} is adopted`,
+    text: `${record.name}: following the existing task ${found}`,
   });
   return found;
 }

@@ -12,7 +12,7 @@ import { isAgentUnresponsive, type AgentExecResult, type GuestAgent } from '../.
 import type { AttemptCopy } from '../../../act/copy/restore-once.ts';
 
 /** The message when the copy's system is not up, or has no running agent. */
-export const AGENT_NOT_RESPONDING = 'its guest agent does not answer';
+export const AGENT_NOT_RESPONDING = 'its guest agent does not respond';
 
 /** The programs also have their own, shorter timeouts. */
 const PROGRAM_TIMEOUT_MS = 20_000;
@@ -57,7 +57,7 @@ async function runFirstAvailable(
     if (ended !== null && ended.exitCode !== NOT_FOUND && !lacksOption(ended)) return read(ended);
   }
   const names = new Set(programs.map(({ command: [name] }) => name));
-  return { unable: `its system has neither ${[...names].join(' nor ')}` };
+  return { unable: `the guest has neither ${[...names].join(' nor ')}` };
 }
 
 /** Null: the copy's system has no such program. */
@@ -72,7 +72,7 @@ async function run(
   for (;;) {
     const ended = await agent.execStatus(node, vmid, pid, { signal });
     if (ended !== null) return ended;
-    if (clock.now() - begun > PROGRAM_TIMEOUT_MS) return { exitCode: -1, stdout: '', stderr: 'no answer' };
+    if (clock.now() - begun > PROGRAM_TIMEOUT_MS) return { exitCode: -1, stdout: '', stderr: 'no response' };
     await clock.sleep(POLL_INTERVAL_MS, signal);
   }
 }

@@ -68,7 +68,7 @@ export async function vmTransport(
       const outcome = isUsable && isForAgent(question) ? await byAgent(question) : { unable: NO_AGENT };
       if (!('unable' in outcome)) return outcome;
       if (addresses.length === 0)
-        return { unable: `${outcome.unable}, and its checks name no address of it` };
+        return { unable: `${outcome.unable}, and its checks contain none of its IP addresses` };
       if (op.data.apart === undefined) {
         op.data.apart = true;
         operations.save(op);
@@ -83,18 +83,18 @@ export async function vmTransport(
   };
 }
 
-const NO_AGENT = 'it has no guest agent';
+const NO_AGENT = 'the VM has no guest agent';
 
 async function shellSender(context: OperationContext, copy: AttemptCopy): Promise<Send | string> {
   const { inventory, runtime, signal } = context;
   const shell = inventory.clusters[copy.cluster]?.shell ?? null;
-  if (shell === null) return `the inventory names no shell for the nodes of ${copy.cluster}`;
+  if (shell === null) return `no root shell is configured for cluster ${copy.cluster}`;
   const host = await resolveNodeAddress(await quorateApi(context, copy.cluster), copy.node, signal);
   return async (order, question) => {
     const result = await runtime.shell({ shell, node: copy.node, host, order, signal });
     if (result.kind === 'not-sent') return { unable: result.why };
     if (result.kind === 'ended') return { flaw: isolatedCheckFailure(question, result.output) };
-    return { flaw: 'why' in result ? result.why : 'no answer' };
+    return { flaw: 'why' in result ? result.why : 'no response' };
   };
 }
 
@@ -128,10 +128,10 @@ export function removeTestNetworkSteps(
     const host = await resolveNodeAddress(await quorateApi(context, copy.cluster), copy.node, signal);
     const order = { kind: 'forget-vm', vmid: copy.vmid } as const;
     const result = await runtime.shell({ shell, node: copy.node, host, order, signal });
-    if (result.kind === 'ended' && result.exitCode === 0) return `nothing is left of it on ${copy.node}`;
+    if (result.kind === 'ended' && result.exitCode === 0) return `test network removed from ${copy.node}`;
     const why = plainText('why' in result ? result.why : 'output' in result ? result.output : '', 200);
     return warning(
-      `the network namespace ${name} may be left on ${copy.node}, and harms nobody (${why}): \`ip netns del ${name}\``,
+      `the network namespace ${name} may remain on ${copy.node} (${why}); it is harmless, and \`ip netns del ${name}\` removes it`,
     );
   };
   return [{ name: 'remove network', run }];

@@ -39,7 +39,7 @@ export async function cleanUpDrill(context: OperationContext): Promise<string | 
     ]);
   return cleanUpOrDefer(
     context,
-    { what: `its test copy ${guestLabel(copy)}`, by: 'restore', todo: 'delete' },
+    { what: `the test copy ${guestLabel(copy)}`, by: 'restore', todo: 'delete' },
     [
       { name: 'stop', run: (c, r) => stopTestCopy(c, r, copy) },
       ...removeTestNetworkSteps(context, copy),
@@ -83,11 +83,12 @@ export async function stopTestCopy(
   context: OperationContext,
   record: StepRecord,
   copy: AttemptCopy,
-): Promise<string> {
+): Promise<StepNote> {
   const { signal } = context;
   const there = await findTestCopy(context, await quorateApi(context, copy.cluster), copy);
   // An interrupted backup leaves a QEMU process without a running guest.
-  if (there?.status !== 'running' && there?.savedStopped !== true) return `${guestLabel(copy)} does not run`;
+  if (there?.status !== 'running' && there?.savedStopped !== true)
+    return { note: `${guestLabel(copy)} is not running`, result: 'skipped' };
   await runTask(context, record, {
     ...copy,
     node: there.node,
@@ -95,7 +96,7 @@ export async function stopTestCopy(
     endsWithNode: true,
     issue: (api) => api.stop(there.node, copy.vmid, { signal }),
   });
-  return `${guestLabel(copy)} is stopped`;
+  return `${guestLabel(copy)} stopped`;
 }
 
 /** Deletes a stopped copy if the operation created it and nobody has protected it. */
@@ -113,16 +114,16 @@ export async function removeTestCopy(
     if (!isDrillOf(there.description, op.id))
       return there.lock === 'create'
         ? discardPartialCopy(context, api, copy)
-        : `${guestLabel(copy)} on ${there.node} is not of this test, and stays`;
+        : `${guestLabel(copy)} on ${there.node} is kept because this test did not create it`;
     if (!there.protection) return null;
     // The archive's own protection is removed before the start.
     if (op.steps.some(({ name, task }) => name === 'start' && task !== null))
-      return (op.data.remains = `${guestLabel(copy)} on ${there.node} stays: somebody has protected it`);
+      return (op.data.remains = `${guestLabel(copy)} on ${there.node} is kept because its protection flag was set`);
     await setConfig(context, api, there, { protection: false });
     return null;
   };
   const instead = await removeCopy(context, record, { copy, release, endsWithNode: true });
-  return instead ?? `the test copy ${guestLabel(copy)} is deleted`;
+  return instead ?? `deleted the test copy ${guestLabel(copy)}`;
 }
 
 /** Cleans up after interrupted tests; with `seen`, also after those whose journal is lost. */
@@ -130,8 +131,8 @@ export async function cleanUpInterruptedDrills(context: ActContext, seen?: Clean
   if (seen !== undefined) await adoptLostDrills(context, seen.observation);
   const clear = async (own: OperationContext): Promise<string | null> => {
     const left = await cleanUpDrill(own);
-    const rest = own.op.data.remains ?? own.op.steps.at(-1)?.note ?? 'nothing is left of it';
-    if (left === null) endDrill(own, `the test was cut off: ${rest}`);
+    const rest = own.op.data.remains ?? own.op.steps.at(-1)?.note ?? 'no test copy remains';
+    if (left === null) endDrill(own, `the test restore was interrupted; ${rest}`);
     return left;
   };
   await cleanUpInterrupted(context, drillJournals(context), clear, seen);

@@ -100,7 +100,7 @@ export async function runDrill(
     left ??
     op.data.remains ??
     (plan.standby === undefined
-      ? 'nothing is left of it'
+      ? 'no test copy remains'
       : (op.steps.find(({ name }) => name === 'stop')?.note ?? 'nothing was changed'));
   if (left === null) endDrill(own, `${why}; ${rest}`);
   if (op.data.drill !== undefined) {
@@ -109,9 +109,9 @@ export async function runDrill(
     return op.data.drill;
   }
   const hint = stopped instanceof ProxwardenError ? stopped.hint : undefined;
-  const text = `the test of ${guest.name} has shown nothing: ${why}; ${rest}`;
+  const text = `the test restore of ${guest.name} ended without a result: ${why}; ${rest}`;
   throw stopped instanceof CancelledError
-    ? new BlockedError(text, { hint: 'test it again when that is over' })
+    ? new BlockedError(text, { hint: 'repeat the test later' })
     : new FailedError(text, { hint, cause: stopped });
 }
 
@@ -128,7 +128,7 @@ function begin(
     guest,
     {
       kind: 'drill',
-      reason: 'a test of its way back',
+      reason: 'test restore',
       action: null,
       data: {
         target: { cluster, node },
@@ -143,8 +143,8 @@ function begin(
     {
       what:
         standby === undefined
-          ? `restore the backup of ${from} on ${node} as ${guestLabel(copy)}, without a network, and delete it again`
-          : `start the standby ${guestLabel(copy)} on ${node}, which holds the backup of ${from}, without a network, and stop it again`,
+          ? `restore the backup from ${from} on ${node} as ${guestLabel(copy)}, start it without a network, then delete it`
+          : `start the standby ${guestLabel(copy)} on ${node} (backup from ${from}) without a network, then stop it`,
       steps: [...steps.map(({ name }) => name), 'stop', ...(standby === undefined ? ['delete'] : [])],
     },
   );
@@ -209,8 +209,8 @@ async function verifyStaysUp(
     const there = await apis.get(copy.cluster)?.guestDetail(copy.node, copy.vmid, { signal });
     const elapsedMs = clock.now() - begun;
     if (there?.status !== 'running')
-      throw new DrillFailedError(`it started, and stopped by itself within ${Math.ceil(elapsedMs / 1000)} s`);
-    if (elapsedMs >= MIN_UPTIME_MS) return `${guestLabel(copy)} has stayed up`;
+      throw new DrillFailedError(`the copy started, but stopped within ${Math.ceil(elapsedMs / 1000)} s`);
+    if (elapsedMs >= MIN_UPTIME_MS) return `${guestLabel(copy)} kept running`;
     reporter.report({
       kind: 'step-progress',
       operation: op.id,

@@ -17,12 +17,14 @@ export async function keepForInspection(
   const { clock } = runtime;
   const begun = clock.now();
   const accessHint =
-    type === 'qemu' ? `the console of VM ${vmid} in the web interface` : `\`pct enter ${vmid}\` on ${node}`;
+    type === 'qemu'
+      ? `open the console of VM ${vmid} in the web interface`
+      : `run \`pct enter ${vmid}\` on ${node}`;
   async function stay(): Promise<string> {
     for (;;) {
       const spent = clock.now() - begun;
       if (spent >= keepMs || isOver() || signal?.aborted === true)
-        return `people could look into it for ${formatDuration(spent)}`;
+        return `the copy was available for inspection for ${formatDuration(spent)}`;
       const remainingMs = keepMs - spent;
       reporter.report({
         kind: 'step-progress',
@@ -32,7 +34,7 @@ export async function keepForInspection(
         percent: null,
         remainingMs,
         estimated: false,
-        text: `${accessHint}, ${formatDuration(remainingMs)} left, Ctrl-C ends it`,
+        text: `${accessHint}; ${formatDuration(remainingMs)} left, press Ctrl-C to finish`,
       });
       await clock.sleep(REPORT_INTERVAL_MS, signal).catch((error: unknown) => {
         if (signal?.aborted !== true) throw error;

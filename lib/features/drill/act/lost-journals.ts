@@ -61,15 +61,16 @@ async function adopt(
     node,
     type: taskType({ type }, 'restore'),
     vmid,
+    ...(type === 'qemu' ? { guest: type } : {}),
     requestedAt: now,
     before: [],
     upid: null,
     exitstatus: null,
   };
-  const note = 'its journal is lost, and its copy is there';
+  const note = 'the test copy exists, but its journal is lost';
   createOperation({ ...context, operations: drillJournals(context) }, guest, {
     kind: 'drill',
-    reason: 'a test whose journal is lost',
+    reason: 'test restore whose journal is lost',
     action: null,
     data: { target: { cluster, node }, vmid, ...storedKind({ type }) },
     lost: {

@@ -68,7 +68,7 @@ export async function planDrill(
     return { copy, volid: source, nets, guest, backup, without, standby };
   }
   const place = await placeSideCopy(context, original, {
-    refusal: `${name} can't be tested`,
+    refusal: `${name} cannot be tested`,
     guest,
     bars,
     vmidOf: (taken) => drillVmid(vmid, taken),

@@ -84,7 +84,7 @@ async function tryOnTwoNodes(
   } catch (error) {
     rethrowUnlessExpected(error, context.signal);
   }
-  const text = `${again.copy.node} tries the same backup ${again === plan ? 'once more' : `now: ${plan.copy.node} may have read it wrongly`}`;
+  const text = `retrying the same backup on ${again.copy.node}${again === plan ? '' : ` because the read error may be specific to ${plan.copy.node}`}`;
   context.reporter.report({ kind: 'note', level: 'warn', container: guest.name, text });
   return runDrill(context, again, options);
 }

@@ -45,7 +45,7 @@ export async function observeSideCopySource(
   refuseOutdated(guest, observation, current);
   const backup = usableBackup(context, { guest, current, observation, named });
   if (backup.archived === null)
-    throw new FailedError(...withSubject(name, `the config inside ${backup.volid} can't be read`));
+    throw new FailedError(...withSubject(name, `cannot read the config in ${backup.volid}`));
   return { observation, current, backup, config: backup.archived.config };
 }
 
@@ -110,7 +110,7 @@ export async function placeSideCopy(
       ...withSubject(
         refusal,
         [
-          ...(others.length < targets.length ? [`${not?.node ?? ''} has tried it`] : []),
+          ...(others.length < targets.length ? [`${not?.node ?? ''} was already tried`] : []),
           ...rejected.map(({ what, why }) => `${what}: ${why}`),
           ...capacityChecks.map(
             ({ target, problem }) => `${target.cluster}/${target.node}: ${problem ?? ''}`,
@@ -128,10 +128,12 @@ export async function placeSideCopy(
   );
   if (queueReason !== null)
     throw new LockedError(
-      ...withSubject(`${refusal} now`, queueReason, { hint: 'try again when that is over' }),
+      ...withSubject(`${refusal} now`, queueReason, {
+        hint: 'try again when the other restores have finished',
+      }),
     );
   const api = context.apis.get(to.cluster);
-  if (api === undefined) throw new FailedError(`cluster ${to.cluster} is not in the inventory any more`);
+  if (api === undefined) throw new FailedError(`cluster ${to.cluster} is no longer in the inventory`);
   const volid = volidInCluster(guest, to.cluster, backup.volid);
   const { changes } = planBridges(guest, config, originOf(guest, current, backup), to);
   const nets = withBridges(await api.nets(to.node, { volid }, { signal: context.signal }), changes);

@@ -2,6 +2,7 @@
  * Tests a standby in place: starts it with its network disconnected, then stops it again. Its notes record which start
  * was a test; any other start means that somebody may have modified it.
  */
+import type { StepNote } from '../../../model/step-note.ts';
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import type { StepRecord } from '../../../model/operation.ts';
 import { withTestStart } from '../../../model/copies/standby.ts';
@@ -33,21 +34,22 @@ export async function stopTestedStandby(
   context: OperationContext,
   record: StepRecord,
   copy: AttemptCopy,
-): Promise<string> {
+): Promise<StepNote> {
   const { op, signal } = context;
   const { cluster, vmid } = copy;
   const start = op.steps.find(({ name }) => name === 'start');
   const test = start === undefined ? null : await adoptTask(context, start, { cluster, endsWithNode: true });
-  if (test === null) return `${guestLabel(copy)} was not started`;
+  if (test === null) return { note: `${guestLabel(copy)} was not started`, result: 'skipped' };
   await recordTestStart(context, copy, test.upid);
   const api = await quorateApi(context, cluster);
   const there = await readCopy(context, api, copy);
   if (there === null || there.standby?.operation !== op.data.standbyOf)
-    return `${guestLabel(copy)} is no standby any more`;
-  if (there.status !== 'running') return `${guestLabel(copy)} waits again`;
+    return `${guestLabel(copy)} is no longer a standby`;
+  if (there.status !== 'running')
+    return { note: `the standby ${guestLabel(copy)} is already stopped`, result: 'skipped' };
   const tasks = await api.tasks(there.node, { vmid, since: 0 }, { signal });
   const started = startedSinceRestore(tasks, test.upid);
-  if (started !== undefined) return `${guestLabel(copy)} runs on: ${started.user} has started it`;
+  if (started !== undefined) return `${guestLabel(copy)} is left running because ${started.user} started it`;
   await runTask(context, record, {
     ...copy,
     node: there.node,
@@ -55,5 +57,5 @@ export async function stopTestedStandby(
     endsWithNode: true,
     issue: (to) => to.shutdown(there.node, vmid, SHUTDOWN_SECONDS, { signal, force: true }),
   });
-  return `${guestLabel(copy)} waits again`;
+  return `the standby ${guestLabel(copy)} is stopped again`;
 }

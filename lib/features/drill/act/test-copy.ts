@@ -30,7 +30,7 @@ export async function restoreTestCopy(
 ): Promise<string> {
   const { op } = context;
   const { copy, volid, backup, nets } = plan;
-  if (backup.archived === null) throw new FailedError(`the config inside ${volid} has not been read`);
+  if (backup.archived === null) throw new FailedError(`the config in ${volid} has not been read`);
   const description = drillDescription(what, op.id, volid);
   await runTask(context, record, {
     ...copy,
@@ -48,7 +48,7 @@ export async function restoreTestCopy(
       devices: usbOverrides(backup.archived.config.devices.filter(isUsbKey)),
     }),
   });
-  return `${volid} restored on ${copy.node} as ${guestLabel(copy)}, its network cards cut off`;
+  return `${volid} restored on ${copy.node} as ${guestLabel(copy)}, with its network interfaces disconnected`;
 }
 
 export async function startTestCopy(
@@ -76,8 +76,8 @@ async function assertIsolated(
 ): Promise<void> {
   const { op, signal } = context;
   const there = await readCopy(context, api, copy);
-  const what = `${guestLabel(copy)} on ${copy.node} is not started`;
-  const foreign = there === null ? 'it is not there' : whyForeign(there, op);
+  const what = `refusing to start ${guestLabel(copy)} on ${copy.node}`;
+  const foreign = there === null ? 'it does not exist' : whyForeign(there, op);
   if (there === null || foreign !== null) throw new BlockedError(`${what}: ${foreign ?? ''}`);
   // For example, a backup job for all guests is backing up the copy.
   if (there.lock !== null) throw new BlockedError(`${what}: it is locked (${there.lock})`);
@@ -85,10 +85,10 @@ async function assertIsolated(
   const open = firstConnectedNet(now);
   const added = Object.keys(now).find((key) => !Object.hasOwn(nets, key));
   if (open !== null || added !== undefined)
-    throw new BlockedError(`${what}: its ${open ?? added ?? ''} is not cut off from the network`);
+    throw new BlockedError(`${what}: its ${open ?? added ?? ''} is not isolated from the network`);
   const path = there.config.mounts.find(({ kind }) => kind !== 'volume');
   const ofNode = path?.key ?? rootHookSetting(there.config);
-  if (ofNode !== null) throw new BlockedError(`${what}: it has ${ofNode} of its node`);
+  if (ofNode !== null) throw new BlockedError(`${what}: its ${ofNode} gives it access to the node`);
   // The protection flag came from the archive. From now on it means that an operator wants to keep the copy.
   if (there.protection) await setConfig(context, api, there, { protection: false });
   await detachFromSource(context, api, there);
@@ -99,9 +99,8 @@ function whyForeign(
   { description, standby, protection }: GuestDetail,
   { id, data }: Operation,
 ): string | null {
-  if (data.standbyOf === undefined)
-    return isDrillOf(description, id) ? null : 'it is not the copy that this test has made';
+  if (data.standbyOf === undefined) return isDrillOf(description, id) ? null : 'this test did not create it';
   return standby?.operation === data.standbyOf
     ? standbyModification({ standby, protection })
-    : 'it is not the standby that was found';
+    : 'it is not the standby that was selected for this test';
 }

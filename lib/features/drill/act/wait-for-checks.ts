@@ -41,7 +41,7 @@ export async function waitForDrillChecks(
   const none = (why: string): DrillCheckResult => ({
     answers: false,
     unasked: labels,
-    note: `its checks are not asked: ${why}`,
+    note: `service not checked: ${why}`,
   });
   if (labels.length === 0) return none(STATUS_ONLY_TEXT);
   const transport = await (isVm ? vmTransport(context, plan, ips) : lxcTransport(context, plan));
@@ -51,7 +51,7 @@ export async function waitForDrillChecks(
     .filter((check) => transport.supports(check))
     .map((check) => ({ ...check, sure: check.sure && !transport.isVague }));
   if (checks.length === 0)
-    return none(`none of them ${isVm ? 'can be asked there' : 'goes to the container itself'}`);
+    return none(`no check ${isVm ? 'can run against the isolated VM' : 'targets the container itself'}`);
   const begun = clock.now();
   const limitMs = Math.max(guest.failover.verifyMs, MIN_WAIT_MS);
   const passed = new Set<IsolatedCheck>();
@@ -89,18 +89,18 @@ export async function waitForDrillChecks(
       return {
         answers: true,
         unasked: labels.filter((label) => !asked.includes(label)),
-        note: `it answers: ${asked.join(', ')}`,
+        note: `checks passed: ${asked.join(', ')}`,
       };
     }
     const [bad] = wanted().filter((check) => !passed.has(check));
     if (elapsedMs >= limitMs) {
-      if (bad === undefined) return none('none of them has passed, and they may ask something else');
+      if (bad === undefined) return none('no check passed, but the checks may target another machine');
       if (silent.has(bad) && !(await originalAgentResponds(context))) return none(AGENT_NOT_RESPONDING);
-      const why = `without a network its check does not pass: ${bad.spec.label}: ${failures.get(bad) ?? 'no answer'}`;
+      const why = `its check fails without a network (${bad.spec.label}: ${failures.get(bad) ?? 'no response'})`;
       if (guest.needsNetwork === true)
         return { answers: false, unasked: labels, note: `as expected (drill: { expect: starts }), ${why}` };
       throw new DrillFailedError(
-        `it started, and ${why} (if it needs other machines to start, write drill: { expect: starts })`,
+        `the copy started, but ${why}; if the service depends on other machines, set drill: { expect: starts }`,
       );
     }
     reporter.report({

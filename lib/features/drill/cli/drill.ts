@@ -58,7 +58,7 @@ export async function runDrill(args: DrillArgs, invocation: Invocation): Promise
       ...problems.map(({ error: { message, hint } }) =>
         hint === undefined ? message : `${message} → ${hint}`,
       ),
-      ...(left.length === 0 ? [] : [`not tested this time: ${left.join(', ')}`]),
+      ...(left.length === 0 ? [] : [`not tested in this run: ${left.join(', ')}`]),
     ]);
     if (said.some(({ failure }) => failure !== null)) return EXIT.failed;
     // Some guests can never be tested, which must not make every nightly `--all` run fail.
@@ -84,10 +84,10 @@ function chosen(
   },
 ): ProtectedGuest[] {
   if (all === names.length > 0)
-    throw new InputError(all ? "names and --all don't go together" : 'which guest? Name it, or say --all');
+    throw new InputError(all ? 'guest names cannot be combined with --all' : 'specify a guest name or --all');
   if (!all && new Set(names).size === 1) return [requireGuest(inventory, names[0] ?? '')];
   if (backup !== undefined || keep !== undefined)
-    throw new InputError(`${backup === undefined ? '--keep' : '--backup'} goes with one name`);
+    throw new InputError(`${backup === undefined ? '--keep' : '--backup'} requires exactly one guest name`);
   if (!all) return [...new Set(names)].map((name) => requireGuest(inventory, name));
   const own = Object.values(inventory.guests).filter(({ mode }) => mode === 'protect');
   return leastRecentlyTestedFirst(own, readDrillResults(state.dir));
@@ -95,8 +95,8 @@ function chosen(
 
 async function preview(session: Session, guest: ProtectedGuest, wish: DrillOptions): Promise<string> {
   const { backup, copy, volid, standby } = await planDrill(session, guest, wish);
-  const from = `${volid}, the backup of ${formatAgo(backup.at, session.runtime.clock.now())}`;
+  const from = `${volid} (created ${formatAgo(backup.at, session.runtime.clock.now())})`;
   return standby === undefined
-    ? `would restore ${from}, on ${copy.node} as ${guestLabel(copy)} without a network, start it, and delete it again`
-    : `would start the standby ${guestLabel(copy)} on ${copy.node}, which holds ${from}, without a network, and stop it again`;
+    ? `${guest.name}: would restore ${from} on ${copy.node} as ${guestLabel(copy)}, start it without a network, then delete it`
+    : `${guest.name}: would start the standby ${guestLabel(copy)} on ${copy.node} without a network, then stop it; it was restored from ${from}`;
 }

@@ -27,11 +27,11 @@ export async function startDueDrill(session: Session, result: RunResult): Promis
   });
   if (guest === null) return [];
   const { name } = guest;
-  recordUntested(state.dir, runtime.clock, name, 'its test has begun, and has not ended yet');
+  recordUntested(state.dir, runtime.clock, name, 'its test restore has started but not finished');
   try {
     await runtime.detach(['drill', name, ...directoryFlags(args, invocation)], {});
     return [];
   } catch (error) {
-    return [`the test of ${name} that is due could not be begun: ${messageOf(error)}`];
+    return [`cannot start the scheduled test restore of ${name}: ${messageOf(error)}`];
   }
 }

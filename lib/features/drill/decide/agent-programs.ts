@@ -118,12 +118,13 @@ function readWget(spec: HttpCheck, ended: ProgramExit, needsName: boolean): Chec
   const [head, status = ''] = /HTTP\/\d(?:\.\d)? (\d{3})/.exec(ended.stderr) ?? [];
   const flaw =
     head === undefined
-      ? (failure(ended) ?? 'no answer')
+      ? (failure(ended) ?? 'no response')
       : httpResponseFailure(spec, `${head}\r\n\r\n${ended.stdout}`);
-  if (flaw !== null && needsName) return { unable: `its wget can't send the TLS name, and got: ${flaw}` };
+  if (flaw !== null && needsName)
+    return { unable: `the guest's wget cannot send the TLS server name (result: ${flaw})` };
   const isAccepted = head !== undefined && httpResponseFailure({ ...spec, body: undefined }, head) === null;
   if (isAccepted && spec.body !== undefined && !status.startsWith('2'))
-    return { unable: `its wget does not show the body of a response with status ${status}` };
+    return { unable: `the guest's wget does not show the body of a response with status ${status}` };
   return { flaw };
 }
 

@@ -23,7 +23,7 @@ export function whyBackgroundWorkWaits({
 }: Omit<BackgroundWorkInput, 'observation'>): string | null {
   if (state.paused !== null) return 'ProxWarden is paused';
   const other = running.find(({ data }) => data.left !== true);
-  if (other !== undefined) return `${other.id} (${other.kind} of ${other.container}) is under way`;
+  if (other !== undefined) return `${other.id} (${other.kind} of ${other.container}) is in progress`;
   const soon = decisions.find(isAboutToAct);
   return soon === undefined ? null : `${soon.container} may be failed over soon: ${soon.verdict.reason}`;
 }
@@ -64,6 +64,6 @@ export function whyNodeCannotRestore(
   const [missed] = missedFailoversIn(view);
   if (missed !== undefined) return outdatedText(view, missed);
   const there = view.nodes.find(({ name }) => name === node);
-  if (there?.online !== true || there.apiAnswers !== true) return `node ${node} does not answer`;
+  if (there?.online !== true || there.apiAnswers !== true) return `node ${node} does not respond`;
   return nodeInMaintenance({ state, observation, now: observation.at }, place)?.why ?? null;
 }

@@ -31,7 +31,7 @@ export function hazardsOf(
       ? []
       : [
           blockingIssue(
-            `its ${asRoot} would run as root on the node for ${it}, too, and nothing but root can take it out`,
+            `its ${asRoot} would also run as root on the node for ${it}, and only root can remove that setting`,
             null,
           ),
         ]),
@@ -39,15 +39,13 @@ export function hazardsOf(
       .filter((device) => !isUsbKey(device) && !isDeletedFromCopy(device, acceptLoss))
       .filter(({ path }) => !SHAREABLE_DEVICES.test(path))
       .map(({ key, path }) =>
-        blockingIssue(`${key} would give ${it} the node's ${path}, which its original may be using`, null),
+        blockingIssue(
+          `${key} would give ${it} access to the node's ${path}, which the original may be using`,
+          null,
+        ),
       ),
     ...(privileged && rights.maySysModify === false
-      ? [
-          blockingIssue(
-            'it is a privileged container, which a token restores only with Sys.Modify on /',
-            null,
-          ),
-        ]
+      ? [blockingIssue('restoring a privileged container with a token requires Sys.Modify on /', null)]
       : []),
   ];
 }

@@ -100,7 +100,7 @@ export function toIsolatedCheck(
 /** Why the check fails, or null. `output`: what the script printed (lib/shell/check-container-copy.ts). */
 export function isolatedCheckFailure({ spec }: Pick<IsolatedCheck, 'spec'>, output: string): string | null {
   const [state = '', encoded = ''] = output.split('\n');
-  if (state !== 'open') return plainText(state.replace(/^closed /, ''), 120) || 'no answer';
+  if (state !== 'open') return plainText(state.replace(/^closed /, ''), 120) || 'no response';
   const answer = Buffer.from(encoded, 'base64');
   if (spec.kind === 'http') return httpResponseFailure(spec, answer.toString('latin1'));
   return spec.kind === 'dns' ? dnsResponseFailure(answer) : null;
@@ -111,7 +111,7 @@ export function httpResponseFailure(
   answer: string,
 ): string | null {
   const [, code] = /^HTTP\/\d(?:\.\d)? (\d{3})/.exec(answer) ?? [];
-  if (code === undefined) return answer === '' ? 'no answer' : 'the answer is not HTTP';
+  if (code === undefined) return answer === '' ? 'no response' : 'the response is not HTTP';
   if (!spec.status.some(([low, high]) => Number(code) >= low && Number(code) <= high))
     return `status ${code}`;
   const body = answer.slice(answer.indexOf('\r\n\r\n') + 4);
@@ -134,7 +134,7 @@ function dnsQuery(name: string, type: keyof typeof DNS_RECORD_TYPES): Buffer {
 
 /** Evaluates a DNS response header: RCODE is the low four bits of byte 3, and ANCOUNT is at byte 6. */
 function dnsResponseFailure(answer: Buffer): string | null {
-  if (answer.length < 12) return 'no answer';
+  if (answer.length < 12) return 'no response';
   const result = answer.readUInt8(3) % 16;
   if (result !== 0) return result === 3 ? 'NXDOMAIN' : `DNS error ${result}`;
   return answer.readUInt16BE(6) === 0 ? 'no record' : null;

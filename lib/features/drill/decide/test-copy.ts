@@ -56,7 +56,7 @@ export function testCopyOf(
       ...devices
         .filter((device) => isUsbKey(device) || isDeletedFromCopy(device, acceptLoss))
         .map(({ key }) => key),
-      ...(lines.length === 0 ? [] : [`its raw lines ${lines.join(', ')}`]),
+      ...(lines.length === 0 ? [] : [`the raw LXC settings ${lines.join(', ')}`]),
     ],
   };
 }
@@ -77,15 +77,15 @@ export function capacityProblem(input: PlacementInput, target: Target, copies = 
       (s) => s.node === node && s.storage === name,
     );
     if (storage === undefined || storage.total === null || storage.used === null)
-      return `how much room ${name} has is not known`;
+      return `the free space of ${name} is unknown`;
     const here = unsized.filter(({ key }) => storageForDisk(failover, key) === name);
     const data = unsizedVolumeBytes(here, restoreContentOf(input));
     if (data === null)
-      return `${listed(here.map(({ key }) => key))} has no size limit, and its use is not known (\`pct resize\` sets a limit)`;
+      return `${listed(here.map(({ key }) => key))} has no size limit, and its usage is unknown (\`pct resize\` sets a limit)`;
     const free = storage.total - storage.used - (reserved.get(diskKey(cluster, storage)) ?? 0);
     const most = copies * (sized + data) + (here.length > 0 ? freeSpaceReserve(storage) : 0);
     if (free < most)
-      return `${name} has ${formatSize(Math.max(free, 0))} free, and ${copies === 1 ? "the copy's disks" : `the disks of ${copies} copies in turn`} may take ${formatSize(most)}`;
+      return `${name} has ${formatSize(Math.max(free, 0))} free, but ${copies === 1 ? "the copy's disks" : `the disks of ${copies} successive copies`} may need ${formatSize(most)}`;
   }
   return null;
 }

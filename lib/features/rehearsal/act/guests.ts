@@ -45,7 +45,7 @@ export async function shutDownGuests(
           const [down] = await stoppedAmong(c, await quorateApi(c, cluster), [guest]);
           if (down === undefined) throw error;
         }
-        return `${labelWithName(guest)} is down`;
+        return `${labelWithName(guest)} is stopped`;
       },
     };
   });
@@ -54,8 +54,8 @@ export async function shutDownGuests(
   const [end, guest] = [ends[failed], guests[failed]];
   if (end?.status !== 'rejected' || guest === undefined) return;
   rethrowUnlessStepFailed(end.reason, context.signal);
-  throw new BlockedError(`${labelWithName(guest)} does not shut down: ${messageOf(end.reason)}`, {
-    hint: 'shut it down by hand, then rehearse again; a virtual machine needs its guest agent, or ACPI',
+  throw new BlockedError(`${labelWithName(guest)} did not shut down: ${messageOf(end.reason)}`, {
+    hint: 'shut it down manually, then repeat the rehearsal; a VM needs a guest agent or ACPI to shut down',
     cause: end.reason,
   });
 }
@@ -132,7 +132,7 @@ export async function restartGuests(
       rethrowUnlessStepFailed(error, context.signal);
       const [still] = await stoppedAmong(context, await quorateApi(context, cluster), [guest]);
       if (still !== undefined)
-        problems.push(`${labelWithName(guest)} does not run again: ${messageOf(error)}`);
+        problems.push(`${labelWithName(guest)} could not be started again: ${messageOf(error)}`);
     }
   return { problems, late: slow.filter((guest) => !stopped.includes(guest)) };
 }
@@ -176,7 +176,7 @@ async function start(context: OperationContext, record: StepRecord, ref: Running
   const guest = ref.container === null ? undefined : inventory.guests[ref.container];
   const current = guest === undefined ? null : (state.read().containers[guest.name]?.current ?? null);
   if (current !== null && (current.vmid !== vmid || current.node !== node))
-    return `${name} has been failed over, and runs as ${guestLabel(current)} on ${current.node}`;
+    return `${name} was failed over and is running as ${guestLabel(current)} on ${current.node}`;
   // The last attempt may have failed. Retrying is safe: PVE refuses to start a running guest.
   if (record.task?.exitstatus != null) record.task = null;
   try {
@@ -195,5 +195,5 @@ async function start(context: OperationContext, record: StepRecord, ref: Running
     const [still] = await stoppedAmong(context, await quorateApi(context, cluster), [ref]);
     if (still !== undefined) throw error;
   }
-  return `${labelWithName(ref)} runs again`;
+  return `${labelWithName(ref)} is running again`;
 }

@@ -21,7 +21,7 @@ export async function endInterruptedTasks(context: OperationContext): Promise<vo
     if (other.status !== 'running' || other.kind === 'rehearsal' || !operations.claim(other)) continue;
     const own = { ...context, op: other };
     await endTasks(own, cluster);
-    endManualOperation(own, 'cancelled', 'the rehearsal was cut off');
+    endManualOperation(own, 'cancelled', 'the rehearsal was interrupted');
   }
 }
 

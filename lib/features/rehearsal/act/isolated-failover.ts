@@ -115,8 +115,8 @@ async function probeRunningIn(
     for (const { node, vmid, type } of guests.filter((ref) => vmids.includes(ref.vmid)))
       if ((await api?.nodeAnswers(node, { signal })) === true)
         if ((await api?.guestDetail(node, vmid, { signal }))?.status === 'running')
-          return answer(true, `${guestLabel({ vmid, type })} runs on ${node}`);
-    return answer(false, 'it does not run anywhere');
+          return answer(true, `${guestLabel({ vmid, type })} is running on ${node}`);
+    return answer(false, 'not running on any node');
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     return answer(false, error.message);
@@ -143,7 +143,7 @@ export async function pollRehearsalGuest(own: ActContext): Promise<Decision> {
     busy: new Map(),
     pendingCopies: [],
   });
-  if (decision === undefined) throw new Error('bug: nothing was decided on the container of a rehearsal');
+  if (decision === undefined) throw new Error('bug: no decision for the test guest of a rehearsal');
   if (decision.kind === 'failover')
     reporter.report({ kind: 'note', level: 'info', container: decision.container, text: decision.why });
   return decision;
@@ -168,7 +168,7 @@ export async function pollUntilFailedOver(own: ActContext, guest: ProtectedGuest
     if (decision.kind === 'blocked' && spent >= BLOCKED_MS)
       throw new BlockedError(decision.why, { hint: decision.gates.find(({ ok }) => !ok)?.flip ?? undefined });
     if (spent >= RECOVERY_TIMEOUT_MS)
-      throw new FailedError(`nothing was done for ${formatDuration(spent)}: ${decision.why}`);
+      throw new FailedError(`no failover started within ${formatDuration(spent)}: ${decision.why}`);
     await clock.sleep(POLL_INTERVAL_MS, own.signal);
   }
 }

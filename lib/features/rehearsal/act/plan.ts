@@ -44,7 +44,7 @@ export async function planRehearsal(context: ActContext, place: NodeRef): Promis
   const { inventory, state, apis, runtime, signal, silences } = context;
   const { cluster, node } = place;
   const api = apis.get(cluster);
-  if (api === undefined) throw new FailedError(`cluster ${cluster} is not in the inventory any more`);
+  if (api === undefined) throw new FailedError(`cluster ${cluster} is no longer in the inventory`);
   const known = state.read();
   const small = await smallestGuests(context, api, place);
   const observation = await observe({
@@ -61,9 +61,9 @@ export async function planRehearsal(context: ActContext, place: NodeRef): Promis
   const running = allRunningOperations(context);
   const obstacle = rehearsalObstacle({ inventory, state: known, observation, decisions, running }, place);
   if (obstacle !== null)
-    throw new BlockedError(`${node} keeps its power: ${obstacle.why}`, { hint: obstacle.fix });
+    throw new BlockedError(`refusing to power off ${node}: ${obstacle.why}`, { hint: obstacle.fix });
   const view = observation.clusters[cluster];
-  if (view === undefined) throw new FailedError(`cluster ${cluster} can't be seen`);
+  if (view === undefined) throw new FailedError(`cannot read the state of cluster ${cluster}`);
   const all = view.guests.filter(({ template }) => !template);
   const guests = [
     ...(await runningAmong(context, api, guestsOn(all, [node]))),
@@ -90,7 +90,7 @@ export async function planRehearsal(context: ActContext, place: NodeRef): Promis
   }, []);
   const fences = fencesOf(inventory, place).filter(switchesPower);
   const fence = unverifiedFences(known, `${cluster}/${node}`, fences)[0] ?? fences[0];
-  if (fence === undefined) throw new FailedError(`${node} has no fence`);
+  if (fence === undefined) throw new FailedError(`${node} has no fence device`);
   return {
     place,
     make: await planRehearsalGuest(context, { api, place, small, observation, vmids }),
@@ -123,7 +123,7 @@ async function assertHostNotOnNode(
   const own = here.find((_, index) => macs[index]?.some((mac) => machine.macs.includes(mac)));
   if (own === undefined && (ip == null || !machine.addresses.includes(ip))) return;
   throw new BlockedError(
-    `${node} keeps its power: this machine is ${own === undefined ? 'that node' : `${labelWithName(own)} on it`}`,
-    { hint: 'rehearse from a machine that stays on' },
+    `refusing to power off ${node}: this command is running ${own === undefined ? 'on that node' : `in ${labelWithName(own)} on that node`}`,
+    { hint: 'run the rehearsal from a machine that stays powered on' },
   );
 }

@@ -68,7 +68,7 @@ export async function rehearse(
     { ...make.guest, name: node },
     {
       kind: 'rehearsal',
-      reason: `${callbacks.operator.name} wants to see it`,
+      reason: `requested by ${callbacks.operator.name}`,
       action: null,
       data: {
         ...storedKind(make.copy),
@@ -84,7 +84,7 @@ export async function rehearse(
         },
       },
     },
-    { what: `the death of ${node} is rehearsed`, steps: [] },
+    { what: `rehearse a failure of ${node}`, steps: [] },
   );
   try {
     return await runRehearsalSteps(context, own, plan, callbacks);
@@ -128,7 +128,7 @@ async function runRehearsalSteps(
   let to = '';
   await step('come back', async () => {
     to = await pollUntilFailedOver(alone, guest);
-    return `its small guest runs on ${to}, ${formatDuration(sinceCut())} after the power went`;
+    return `the test guest is running on ${to}, ${formatDuration(sinceCut())} after power-off`;
   });
   const backMs = sinceCut();
   await step('power again', (c) => steps.waitForNodeRecovery(c, plan, callbacks.operator));
@@ -138,14 +138,16 @@ async function runRehearsalSteps(
     const api = await quorateApi(c, cluster);
     const { status, onboot } = await api.guestDetail(node, copy.vmid, { signal: c.signal });
     if (status !== 'stopped' || onboot)
-      throw new FailedError(`the original is ${status ?? 'silent'}, and has onboot=${onboot ? 1 : 0}`);
+      throw new FailedError(
+        `the original is ${status ?? 'in an unknown state'} and has onboot=${onboot ? 1 : 0}`,
+      );
     // In a pair, the poll above may have had to stop it.
     return context.inventory.clusters[cluster]?.pair === undefined
-      ? `the original has not started with ${node}`
-      : `the original on ${node} is stopped, and has onboot=0`;
+      ? `the original stayed stopped when ${node} booted`
+      : `the original on ${node} is stopped and has onboot=0`;
   });
   const { problems } = await tearDownRehearsal(own);
-  const text = `its small guest was back on ${to} ${formatDuration(backMs)} after the power went, and ${node} after ${formatDuration(nodeMs)}; the ${fenceName(plan.fence)} fence takes ${node} down`;
+  const text = `the test guest was running on ${to} ${formatDuration(backMs)} after power-off, and ${node} was back online after ${formatDuration(nodeMs)}; the ${fenceName(plan.fence)} fence device of ${node} works`;
   endManualOperation(own, 'done', [text, ...problems].join('; '));
   return { operation: op.id, cluster, node, to, backMs, nodeMs, text, problems };
 }
@@ -162,16 +164,18 @@ async function abortRehearsal(
   const ended = signal?.aborted === true || error instanceof steps.OperatorAbortError;
   const why = ended ? 'interrupted' : messageOf(error);
   const guests = guestsOn(rehearsalDataOf(op).guests, down).length;
-  const rest = 'the next `proxwarden check-and-failover` starts what ran there, and clears up';
-  const later = `when ${node} is back, ${rest}`;
+  const rest = 'the next `proxwarden check-and-failover` starts its guests and cleans up';
+  const later = `when ${node} is back online, ${rest}`;
   if (ended && cutAt !== null)
-    return new FailedError(`${why}: ${node} may be without power; once it has that again, ${rest}`, {
-      hint: `\`proxwarden fence on ${node} --yes ${node}\`, or its button`,
+    return new FailedError(`${why}: ${node} may be powered off; once it is back online, ${rest}`, {
+      hint: `run \`proxwarden fence on ${node} --yes ${node}\`, or press the node's power button`,
     });
   if (error instanceof steps.NodeNotRecoveredError)
     return new FailedError(`${why}; ${later}`, { cause: error });
   if (ended)
-    operator.hears('It ends: all is put back as it was. Ctrl-C once more leaves that to the next run.');
+    operator.hears(
+      'Canceling the rehearsal and rolling back. Press Ctrl-C again to leave the rollback to the next run.',
+    );
   try {
     const { problems, late } = await withCleanupSignal(
       own,
@@ -187,11 +191,11 @@ async function abortRehearsal(
         ? slowShutdownText(late, until, own.runtime.clock.now())
         : guests === 0
           ? 'nothing was shut down'
-          : 'all that ran before runs again';
+          : 'the guests that were shut down are running again';
     const text = [why, runs, ...problems].join('; ');
     if (late.length === 0) endManualOperation(own, 'failed', text);
     const options = { hint: error instanceof ProxwardenError ? error.hint : undefined, cause: error };
-    const message = `the death of ${node} was not rehearsed to its end: ${text}`;
+    const message = `the rehearsal for ${node} did not complete: ${text}`;
     return error instanceof BlockedError
       ? new BlockedError(message, options)
       : new FailedError(message, options);

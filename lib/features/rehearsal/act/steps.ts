@@ -65,13 +65,13 @@ export async function assertWouldRecover(
   foresee: (own: ActContext, guest: ProtectedGuest) => Promise<string | null>,
 ): Promise<string> {
   const { verdict } = await pollRehearsalGuest(own);
-  if (verdict.kind !== 'healthy') throw new FailedError(`its small guest does not run: ${verdict.reason}`);
+  if (verdict.kind !== 'healthy') throw new FailedError(`the test guest is not running: ${verdict.reason}`);
   const why = await foresee(own, guest);
   if (why !== null)
-    throw new BlockedError(`nothing would come back by itself: ${why}`, {
-      hint: '`proxwarden doctor` says what is missing',
+    throw new BlockedError(`the test guest would not fail over automatically: ${why}`, {
+      hint: 'run `proxwarden doctor` to see what is missing',
     });
-  return 'its small guest would come back by itself';
+  return 'the test guest would fail over automatically';
 }
 
 /**
@@ -90,7 +90,7 @@ export async function beginRehearsalMaintenance(
   const armed = (await armedNodes(context, cluster)).filter((name) => name !== node);
   if (armed.length > 0) {
     operator.hears(
-      `The HA watchdog of ${listed(armed)} is armed, and would reset it without ${node}: that has to end first, which may take ten minutes.`,
+      `The HA watchdog of ${listed(armed)} is armed and would trigger a reset when ${node} is powered off. Waiting for it to disarm, which may take ten minutes.`,
     );
     await runStep(context, {
       name: 'wait for the watchdog',
@@ -101,7 +101,7 @@ export async function beginRehearsalMaintenance(
   data.until = since + MAX_POWER_OFF_MS;
   data.down = [node];
   operations.save(op);
-  const reason = `the death of ${node} is rehearsed`;
+  const reason = `rehearsal of a failure of ${node}`;
   await state.update((s) => {
     for (const name of held) s.maintenance[name] ??= { since, until: data.until, by, reason };
   });
@@ -122,11 +122,13 @@ async function waitUntilDisarmed(
   const until = clock.now() + ARMED_MS;
   for (;;) {
     const armed = (await armedNodes(context, cluster)).filter((node) => nodes.includes(node));
-    if (armed.length === 0) return `the HA watchdog of ${listed(nodes)} has stood down`;
+    if (armed.length === 0) return `the HA watchdog of ${listed(nodes)} is disarmed`;
     if (clock.now() >= until)
       throw new BlockedError(
-        `the HA watchdog of ${listed(armed)} is still armed after ${formatDuration(ARMED_MS)}, and would reset it (${listed([...reasons.values()])})`,
-        { hint: '`ha-manager status` on a node says for which guest; `proxwarden doctor` says what to do' },
+        `the HA watchdog of ${listed(armed)} is still armed after ${formatDuration(ARMED_MS)} and would trigger a reset (${listed([...reasons.values()])})`,
+        {
+          hint: 'run `ha-manager status` on a node to find the HA-managed guest, and `proxwarden doctor` for the fix',
+        },
       );
     await clock.sleep(POLL_INTERVAL_MS, context.signal);
   }
@@ -148,10 +150,10 @@ export async function assertReadyForPowerCut(context: OperationContext, own: num
         // A guest that is being restored or backed up would stay locked when its node loses its power.
         (guest.status === 'running' || guest.lock !== null || live.includes(guest.vmid)),
     );
-    if (others.length === 0) return `only its own small guest runs on ${node}`;
+    if (others.length === 0) return `only the test guest is running on ${node}`;
     if (clock.now() >= until)
       throw new BlockedError(
-        `${node} keeps its power: ${listed(others.map((guest) => `${labelWithName(guest)} ${guest.lock === null ? 'still runs' : `is locked (${guest.lock})`}`))}`,
+        `refusing to power off ${node}: ${listed(others.map((guest) => `${labelWithName(guest)} ${guest.lock === null ? 'is still running' : `is locked (${guest.lock})`}`))}`,
       );
     await clock.sleep(POLL_INTERVAL_MS, signal);
   }
@@ -180,7 +182,7 @@ export async function cutPower(context: OperationContext, plan: RehearsalPlan): 
     );
     operations.save(op);
     const others = data.down.filter((node) => node !== place.node);
-    const instead = others.length === 0 ? '' : `; ${listed(others)} has lost its power instead`;
+    const instead = others.length === 0 ? '' : `; ${listed(others)} lost power instead`;
     throw new FailedError(`${messageOf(error)}${instead}${await restorePower(context, plan)}`, {
       hint: error.hint,
       cause: error,
@@ -201,13 +203,13 @@ async function restorePower(context: OperationContext, plan: RehearsalPlan): Pro
   const { runtime, signal } = context;
   const [power] = powerSwitches([plan.fence], runtime);
   if (power === undefined || (await readPower(power, runtime.clock, signal)).power !== 'off') return '';
-  if (!plan.givesPower) return '; switch its fence on again by hand';
+  if (!plan.givesPower) return '; switch the fence device back on manually';
   try {
     await switchOn(context, plan);
-    return '; its fence is on again';
+    return '; the fence device is switched on again';
   } catch (error) {
     rethrowUnlessExpected(error, signal);
-    return `; switch its fence on again by hand: ${messageOf(error)}`;
+    return `; switch the fence device back on manually (${messageOf(error)})`;
   }
 }
 
@@ -233,16 +235,16 @@ export async function waitForNodeRecovery(
     const rest = `You have ${formatUntil(until, clock.now())}`;
     if (!plan.givesPower)
       return operator.hears(
-        `Now give ${node} its power again: switch its plug on, and press its button if it has to be. ${rest}.`,
+        `Power on ${node} now: switch its plug on, and press its power button if necessary. ${rest}.`,
       );
-    ended = !(await operator.confirm(`${rest}. Press Enter to give ${node} its power again.`, over.signal));
+    ended = !(await operator.confirm(`${rest}. Press Enter to power on ${node}.`, over.signal));
     if (ended) return;
     try {
       operator.hears(await switchOn(context, plan));
     } catch (error) {
       // Also after an interruption, the operator must learn that the node still has no power.
       if (!(error instanceof ProxwardenError)) throw error;
-      operator.hears(`${messageOf(error)}: switch it on by hand.`);
+      operator.hears(`${messageOf(error)}. Power on ${node} manually.`);
     }
   }
   const dead = (await apis.get(cluster)?.nodeAnswers(node, { signal })) !== true;
@@ -251,12 +253,12 @@ export async function waitForNodeRecovery(
   asked.catch(() => undefined);
   try {
     for (;;) {
-      if ((await whyTeardownWaits(context)) === null) return `${node} is back`;
+      if ((await whyTeardownWaits(context)) === null) return `${node} is back online`;
       if (ended) throw new OperatorAbortError('interrupted');
       if (clock.now() >= until) {
         await endRehearsalMaintenance(context);
         throw new NodeNotRecoveredError(
-          `${node} has not come back within ${formatDuration(MAX_POWER_OFF_MS)}: it counts as dead now, and what ran there is failed over from its backups`,
+          `${node} did not recover within ${formatDuration(MAX_POWER_OFF_MS)} and is now treated as failed; its guests will be failed over from their backups`,
         );
       }
       await clock.sleep(POLL_INTERVAL_MS, signal);

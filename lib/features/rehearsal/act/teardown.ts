@@ -36,7 +36,7 @@ import { endInterruptedTasks } from './interrupted-tasks.ts';
 import { restartGuests, stoppedAmong, type RestartResult } from './guests.ts';
 import { rehearsalDataOf } from '../../../act/operation/journals.ts';
 import { rehearsalJournals } from '../../../act/operation/journals.ts';
-import { notedAs } from '../../../model/step-note.ts';
+import { notedAs, type StepNote } from '../../../model/step-note.ts';
 import { guestForCluster } from '../../../decide/copies/clusters-and-vmids.ts';
 
 /** For this long after a boot, a node is still autostarting its guests in their order. */
@@ -60,7 +60,7 @@ export async function whyTeardownWaits(context: OperationContext): Promise<strin
       operations.save(op);
     }
     for (const node of down) {
-      if (!(await api.nodeAnswers(node, { signal }))) return `${node} does not answer yet`;
+      if (!(await api.nodeAnswers(node, { signal }))) return `${node} does not respond yet`;
       // Otherwise a guest could be started in the same moment in which it is deleted.
       if ((await api.runningTasks(node, 'startall', { signal })).length > 0)
         return `${node} is starting its guests`;
@@ -72,7 +72,7 @@ export async function whyTeardownWaits(context: OperationContext): Promise<strin
         uptimeSeconds < AUTOSTART_WINDOW_S &&
         stopped.some(({ node }) => node === name),
     );
-    return booting === undefined ? null : `${booting.name} has booted, and is starting its guests`;
+    return booting === undefined ? null : `${booting.name} has booted and is starting its guests`;
   } catch (error) {
     rethrowUnlessExpected(error, signal);
     if (!(error instanceof NoQuorumError || (error instanceof PveError && error.outcome !== 'refused')))
@@ -194,14 +194,14 @@ async function partialCopyRemover(
   return null;
 }
 
-async function removeBackups(context: OperationContext, api: PveApi, storage: string): Promise<string> {
+async function removeBackups(context: OperationContext, api: PveApi, storage: string): Promise<StepNote> {
   const { op, operations, runtime, signal } = context;
   const { clock } = runtime;
   const { vmids } = rehearsalDataOf(op);
   const node = (await api.resources({ signal })).storages.find(
     (candidate) => candidate.storage === storage && candidate.active,
   )?.node;
-  if (node === undefined) return `${storage} can't be reached`;
+  if (node === undefined) return `${storage} is unreachable`;
   const own = (await api.backups(node, storage, { signal })).filter(({ vmid }) => vmids.includes(vmid));
   for (const { volid, protected: kept } of own) {
     if (kept) await setProtection(context, api, { node, storage, volid }, false);
@@ -209,7 +209,9 @@ async function removeBackups(context: OperationContext, api: PveApi, storage: st
     const upid = await api.deleteBackup(node, volid, { signal });
     if (upid !== null) await waitForTask(api, upid, { clock, signal, limitMs: REMOVAL_LIMIT_MS });
   }
-  return own.length === 0 ? 'there are none' : `${own.length} removed from ${storage}`;
+  return own.length === 0
+    ? { note: 'no backups to remove', result: 'skipped' }
+    : `${own.length} removed from ${storage}`;
 }
 
 /** Why an earlier rehearsal is not over yet, and what would end it. */
@@ -250,14 +252,14 @@ async function endInterrupted(context: ActContext, op: Operation): Promise<Unfin
     }
     if (waitReason !== null)
       return {
-        why: `an earlier rehearsal waits: ${waitReason}`,
-        fix: `give it power: \`proxwarden fence on ${node} --yes ${node}\`, or its button; if it is broken for good, take it out of the cluster: \`pvecm delnode ${node}\` on another node`,
+        why: `an earlier rehearsal has not finished: ${waitReason}`,
+        fix: `power on ${node} with \`proxwarden fence on ${node} --yes ${node}\` or its power button; if it has failed permanently, run \`pvecm delnode ${node}\` on another node`,
       };
     const { problems, late } = await tearDownRehearsal(own);
     if (late.length > 0 && runtime.clock.now() < until)
       return {
         why: slowShutdownText(late, until, runtime.clock.now()),
-        fix: 'stop it by hand',
+        fix: 'stop the listed guests manually',
       };
     const locked = await lockedCopy(own);
     if (locked !== null) {
@@ -269,7 +271,9 @@ async function endInterrupted(context: ActContext, op: Operation): Promise<Unfin
     endManualOperation(
       own,
       'cancelled',
-      ['it was not rehearsed to its end, and what went down runs again', ...problems].join('; '),
+      ['the rehearsal did not complete; the guests that were shut down are running again', ...problems].join(
+        '; ',
+      ),
     );
   } catch (error) {
     rethrowUnlessExpected(error, signal);
@@ -286,12 +290,12 @@ async function lockedCopy(context: OperationContext): Promise<UnfinishedRehearsa
   return left === undefined
     ? null
     : {
-        why: `${guestLabel(left)}, which an earlier rehearsal has made, is locked by a backup, and deleted afterwards: if none runs on ${left.node}, \`${guestCommand(left, 'unlock')}\` there`,
-        fix: 'let the next `proxwarden check-and-failover` delete it',
+        why: `${guestLabel(left)} from an earlier rehearsal cannot be deleted while a backup locks it; if no backup is running on ${left.node}, run \`${guestCommand(left, 'unlock')}\` on that node`,
+        fix: 'wait for the next `proxwarden check-and-failover` to delete it',
       };
 }
 
 /** Describes what happens to guests that are slow to shut down. */
 export function slowShutdownText(late: readonly RunningGuest[], until: number, now: number): string {
-  return `${listed(late.map(labelWithName))} may still go down: \`proxwarden check-and-failover\` then starts them again, for another ${formatUntil(until, now)}`;
+  return `${listed(late.map(labelWithName))} may still shut down; \`proxwarden check-and-failover\` restarts such guests for another ${formatUntil(until, now)}`;
 }

@@ -40,8 +40,8 @@ export async function smallestGuests(
   );
   if (all.length === 0)
     throw new FailedError(
-      `a rehearsal makes a small guest like one of yours, and the inventory protects none in ${cluster}`,
-      { hint: 'write `mode: protect` for one that it names, or add some: `proxwarden init`' },
+      `cluster ${cluster} has no protected guest to use as a model for the rehearsal's test guest`,
+      { hint: 'set `mode: protect` for a guest, or run `proxwarden init` to add guests' },
     );
   const machines = all.filter((guest) => guestOf(guest)?.type === 'qemu');
   return [
@@ -99,7 +99,7 @@ export async function planRehearsalGuest(
       const volid = volidInCluster(like, cluster, backup.volid);
       const nets = rehearsalNets(await api.nets(node, { volid }, { signal: context.signal }));
       if (bars[0] !== undefined) reasons.push(`${like.name}: ${bars[0].what}`);
-      else if (Object.keys(nets).length === 0) reasons.push(`${like.name}: it has no network card`);
+      else if (Object.keys(nets).length === 0) reasons.push(`${like.name}: no network interface`);
       else
         return {
           guest: rehearsalGuest(guest, { cluster, vmids, nodes }),
@@ -114,7 +114,7 @@ export async function planRehearsalGuest(
       rethrowUnlessExpected(error, context.signal);
       reasons.push(messageOf(error));
     }
-  throw new FailedError(`there is no backup to make a small container of: ${reasons.join('; ')}`, {
-    hint: '`proxwarden backup NAME` makes one',
+  throw new FailedError(`no backup is suitable for creating the test container: ${reasons.join('; ')}`, {
+    hint: 'run `proxwarden backup NAME` to create one',
   });
 }

@@ -57,8 +57,7 @@ export async function planRehearsalVm(
   const { restoreStorage } = guestForTarget(like, { cluster, node }).failover;
   const preferred = storages.find(({ storage }) => storage === restoreStorage);
   const { storage } = preferred ?? storages[0] ?? {};
-  if (storage === undefined)
-    throw new FailedError(`${node} has no storage for the disks of virtual machines that can be seen`);
+  if (storage === undefined) throw new FailedError(`no storage for VM disks was found on ${node}`);
   return {
     guest: rehearsalGuest(
       { ...like, failover: { ...like.failover, restoreVia: 'api', mountStorage: {} } },
@@ -95,5 +94,5 @@ export async function createRehearsalVm(
   });
   // A separate call: if the token may not set the tag, including it above would fail the creation.
   await setTags(context, await quorateApi(context, copy.cluster), copy, [DRILL_TAG]);
-  return `${guestLabel(copy)} made on ${node}, with an empty disk and without a network`;
+  return `${guestLabel(copy)} created on ${node} with an empty disk and no network`;
 }

@@ -26,13 +26,13 @@ export async function assertQuorumWithoutNode(
   const shell = facts.clusters[cluster]?.shells?.find((candidate) => candidate.node === survivor?.node);
   if (survivor !== null && shell?.why != null)
     throw new BlockedError(
-      `${node} keeps its power: without it ${survivor.node} has no quorum, and the root shell that would lower its votes can't be had: ${shell.why}`,
-      { hint: shell.hint ?? '`proxwarden doctor` says what is missing' },
+      `refusing to power off ${node}: ${survivor.node} would lose quorum, and the root shell for lowering its expected votes is unavailable (${shell.why})`,
+      { hint: shell.hint ?? 'run `proxwarden doctor` to see what is missing' },
     );
   if (survivor !== null) return;
   throw new BlockedError(
-    `${node} keeps its power: without it the rest has no quorum, and nothing could come back there`,
-    { hint: 'two nodes need a third vote, or `lowerVotes: after-fence`: .github/SETUP.md, “Two nodes”' },
+    `refusing to power off ${node}: the remaining nodes would lose quorum, so no guest could fail over`,
+    { hint: 'in a two-node cluster, add a QDevice or set `lowerVotes: after-fence`; see docs/two-nodes.md' },
   );
 }
 
@@ -58,5 +58,5 @@ export async function predictRehearsalObstacle(
   const found = predictConsequences(inventory, assumedFacts, only).find(({ event }) => event === 'node-dies');
   if (found?.outcome === 'automatic') return null;
   const { stuck = null, decision } = found ?? {};
-  return stuck === null ? (decision?.why ?? 'it is not seen') : `${stuck.gate}: ${stuck.evidence}`;
+  return stuck === null ? (decision?.why ?? 'the guest was not found') : `${stuck.gate}: ${stuck.evidence}`;
 }

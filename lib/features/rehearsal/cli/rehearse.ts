@@ -31,18 +31,18 @@ export async function runRehearse(args: RehearseArgs, invocation: Invocation): P
   const { io } = invocation;
   const askers = askersOf(invocation);
   if (askers === null && !args.dryRun)
-    throw new InputError('a node loses its power only while a person sits at the terminal', {
-      hint: `see what would happen: \`proxwarden rehearse ${args.node} --dry-run\``,
+    throw new InputError('a rehearsal powers off a node and requires an interactive terminal', {
+      hint: `to see the plan, run \`proxwarden rehearse ${args.node} --dry-run\``,
     });
   const session = await openSession(args, invocation);
   try {
     const place = resolveNode(session.inventory, args.node);
     const [unfinished] = args.dryRun ? [] : await endInterruptedRehearsals(session);
     if (unfinished !== undefined)
-      throw new BlockedError(unfinished.why, { hint: `${unfinished.fix}; then type this again` });
+      throw new BlockedError(unfinished.why, { hint: `${unfinished.fix}; then run this command again` });
     const plan = await planRehearsal(session, place);
     await assertQuorumWithoutNode(session, place, invocation);
-    const text = rehearsalText(plan);
+    const text = rehearsalText(plan, { dryRun: args.dryRun });
     if (askers === null || args.dryRun) {
       const { guests, vmids, held, make } = plan;
       io.out(
@@ -53,8 +53,9 @@ export async function runRehearse(args: RehearseArgs, invocation: Invocation): P
       return EXIT.unhealthy;
     }
     io.err(wrapLines(text, io.columns));
-    const typed = await askers(invocation.signal).ask(`Type ${place.node} to begin:`);
-    if (typed !== place.node) throw new InputError(`nothing was done: that was not ${place.node}`);
+    const typed = await askers(invocation.signal).ask(`Type ${place.node} to start:`);
+    if (typed !== place.node)
+      throw new InputError(`canceled because the input was not ${place.node}; nothing was changed`);
     const operator = personAt(askers, invocation);
     const result = await rehearse(session, plan, {
       operator,

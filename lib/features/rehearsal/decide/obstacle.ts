@@ -32,21 +32,22 @@ export function rehearsalObstacle(
   const fences = fencesOf(inventory, { cluster, node });
   if (!fences.some(switchesPower))
     return {
-      why: `${node} has no fence that cuts its power`,
-      fix: `give it a smart plug under nodes.${node}.fence (.github/SETUP.md, step 3)`,
+      why: `${node} has no fence device that can power it off`,
+      fix: `configure one, such as a smart plug, under nodes.${node}.fence; see docs/fencing.md`,
     };
   const view = observation.clusters[cluster];
   const peer = inventory.clusters[cluster]?.pair?.peer;
   if (view?.standalone === true && peer === undefined)
     return {
-      why: `${node} is alone, and nobody else can say that it is off`,
-      fix: `\`proxwarden fence off ${node} --yes ${node}\` tries its fence`,
+      why: `${node} is a stand-alone node without a peer, so no other node can confirm that it is off`,
+      fix: `to test its fence device, run \`proxwarden fence off ${node} --yes ${node}\``,
     };
   const trouble =
     whyBackgroundWorkWaits(input) ??
     unreadyNodeProblem(input, place) ??
     (peer === undefined ? null : whyNodeCannotRestore(input, peer));
-  if (trouble !== null) return { why: trouble, fix: 'rehearse when that is over: `proxwarden status`' };
+  if (trouble !== null)
+    return { why: trouble, fix: 'check `proxwarden status`, and repeat the rehearsal when this is resolved' };
   const held = input.decisions.flatMap(({ container, current }) => {
     const isHere = current?.cluster === cluster && current.node === node;
     return isHere ? (maintenanceGate({ ...input, container, current, now: observation.at }) ?? []) : [];
@@ -57,7 +58,7 @@ export function rehearsalObstacle(
   if (locked !== undefined)
     return {
       why: `${labelWithName(locked)} is locked (${locked.lock ?? ''})`,
-      fix: 'wait until its backup, or whatever is at work on it, has ended',
+      fix: 'wait for the backup or other task that holds the lock to finish',
     };
   const managed = here.find(({ vmid }) => {
     const entry = view?.ha.find(({ sid }) => isHaSidOf(sid, vmid));
@@ -70,8 +71,8 @@ export function rehearsalObstacle(
   return managed === undefined
     ? null
     : {
-        why: `Proxmox VE's own HA manager looks after ${labelWithName(managed)}, and would start it elsewhere`,
-        fix: `for as long as that takes: \`ha-manager set ${haSid(managed)} --state ignored\``,
+        why: `${labelWithName(managed)} is managed by Proxmox VE HA, which would start it on another node`,
+        fix: `for the duration of the rehearsal, run \`ha-manager set ${haSid(managed)} --state ignored\``,
       };
 }
 

@@ -9,25 +9,28 @@ import { formatDuration, formatSize } from '../../../util/units.ts';
 /** How many guests are named. */
 const LIST_MAX = 50;
 
-export function rehearsalText({ place, make, fence, guests }: RehearsalPlan): string {
+export function rehearsalText(
+  { place, make, fence, guests }: RehearsalPlan,
+  { dryRun }: { readonly dryRun: boolean },
+): string {
   const { node } = place;
   const here = guests.filter((guest) => guest.node === node);
   const others = listed(here.map(labelWithName), LIST_MAX);
-  const made =
+  const create =
     make.volid === null
-      ? `A small virtual machine is made on ${node}, with an empty disk and without a network, and backed up.`
-      : `A small container is made on ${node}, without a network, from ${make.volid} (${formatSize(make.backup.size)}), and backed up.`;
+      ? `Create a small test VM on ${node} with an empty disk and no network, and back it up.`
+      : `Create a small test container on ${node} from ${make.volid} (${formatSize(make.backup.size)}) with no network, and back it up.`;
   const steps = [
-    made,
-    here.length === 0 ? `Nothing else runs on ${node}.` : `These are shut down: ${others}.`,
-    `The ${fenceName(fence)} fence cuts the power of ${node}.`,
-    'The small guest comes back on another node by itself, as yours would.',
-    `You give ${node} its power again, within ${formatDuration(MAX_POWER_OFF_MS)}. After that, what ran there is failed over from its backups.`,
-    `All that ran is started again, and the small guest is deleted.`,
+    create,
+    ...(here.length === 0 ? [] : [`Shut down ${others}.`]),
+    `Power off ${node} with its ${fenceName(fence)} fence device.`,
+    'Fail over the test guest to another node automatically.',
+    `Ask you to power on ${node}. If it is not back online within ${formatDuration(MAX_POWER_OFF_MS)}, its guests are failed over from their backups.`,
+    'Start the guests that were shut down, and delete the test guest.',
   ];
   return [
-    `The death of ${node} is rehearsed. It takes some ten minutes.`,
+    `Rehearsing a failure of ${node} takes about ten minutes. ProxWarden ${dryRun ? 'would' : 'will'}:`,
     ...steps.map((step, index) => `  ${index + 1}. ${step}`),
-    'Ctrl-C ends it at any time; what was shut down is started again.',
+    ...(dryRun ? [] : ['Press Ctrl-C to cancel at any time. Guests that were shut down are started again.']),
   ].join('\n');
 }

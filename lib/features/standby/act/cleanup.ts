@@ -45,7 +45,7 @@ export async function cleanUpRefresh(context: OperationContext): Promise<string 
     if (there !== null && isBareVm(there))
       return (await isInterruptedRestore(c, copy, there))
         ? removePartialVm(c, record, copy, { endsWithNode: true })
-        : `${guestLabel(copy)} on ${there.node} is not of this restore, and stays`;
+        : `${guestLabel(copy)} on ${there.node} is kept because this restore did not create it`;
     const isPartial = there?.lock === 'create' && there.standby === undefined;
     return isPartial ? discardPartialCopy(c, api, { ...copy, node: there.node }) : run(c, record);
   };
@@ -73,7 +73,11 @@ export async function cleanUpInterruptedRefreshes(context: ActContext, seen?: Cl
     const left = await cleanUpRefresh(own);
     if (left !== null) return left;
     const rest = own.op.data.remains ?? own.op.steps.at(-1)?.note ?? '';
-    endManualOperation(own, 'cancelled', `its refresh was cut off${rest === '' ? '' : `: ${rest}`}`);
+    endManualOperation(
+      own,
+      'cancelled',
+      `the standby refresh was interrupted${rest === '' ? '' : `; ${rest}`}`,
+    );
     // Makes the guest due for another refresh.
     updateStandbys(context.state.dir, context.runtime.clock, ({ containers }) => ({
       containers: Object.fromEntries(

@@ -34,7 +34,7 @@ export async function planStandby(
     standby?.container === name && standbyModification({ standby, protection }) === null ? [standby] : [],
   );
   if (current.cluster === target.cluster && current.node === target.node)
-    return { make: null, old: own, none: `it runs on ${target.node} itself` };
+    return { make: null, old: own, none: `the guest itself is on the standby node ${target.node}` };
   const volid = volidInCluster(given, target.cluster, backup.volid);
   const there = own.filter(({ node, lock }) => node === target.node && lock !== 'create');
   const fresh = there.find(({ source, backupAt }) => source === volid || backupAt > backup.at);
@@ -43,8 +43,8 @@ export async function planStandby(
   const obstacle = await readTagObstacle(context, target.cluster);
   if (obstacle !== null)
     throw new BlockedError(
-      ...withSubject(`${name} gets no standby`, obstacle.why, {
-        hint: `as root on a node: ${obstacle.commands.join('; ')}`,
+      ...withSubject(`cannot create a standby of ${name}`, obstacle.why, {
+        hint: `as root on a node, run: ${obstacle.commands.join('; ')}`,
       }),
     );
   const { guest, bars } = standbyCopyOf(
@@ -53,7 +53,7 @@ export async function planStandby(
     observation.clusters[current.cluster] ?? UNKNOWN_PRIVILEGES,
   );
   const place = await placeSideCopy(context, original, {
-    refusal: `${name} gets no standby`,
+    refusal: `cannot create a standby of ${name}`,
     guest,
     bars,
     vmidOf: (taken) => standbyVmid(given, taken),

@@ -48,7 +48,7 @@ export async function refreshStandby(
 ): Promise<string> {
   const { make, old, none } = plan;
   if (make === null && old.length === 0)
-    return none === null ? 'has a standby of its newest backup' : `has no standby: ${none}`;
+    return none === null ? 'the standby is up to date' : `no standby: ${none}`;
   const failover = (): string | null => failoverUnderWay(context);
   const steps: Step[] = [
     ...(make === null
@@ -71,7 +71,7 @@ export async function refreshStandby(
     make?.guest ?? guest,
     {
       kind: 'standby',
-      reason: 'its standby is kept fresh',
+      reason: 'standby refresh',
       action: null,
       data: {
         target: make === null ? null : { cluster: make.copy.cluster, node: make.copy.node },
@@ -93,7 +93,7 @@ export async function refreshStandby(
       what:
         make === null
           ? `delete ${old.map(({ vmid, type }) => guestLabel({ vmid, type })).join(', ')}`
-          : `restore the backup of ${formatAgo(make.backup.at, now)} on ${make.copy.node} as ${guestLabel(make.copy)}, as a standby`,
+          : `restore the backup from ${formatAgo(make.backup.at, now)} on ${make.copy.node} as standby ${guestLabel(make.copy)}`,
       steps: steps.map(({ name }) => name),
     },
   );
@@ -109,10 +109,10 @@ export async function refreshStandby(
     const why = context.signal?.aborted === true ? 'interrupted' : messageOf(error);
     if (left === null) endManualOperation(own, error instanceof CancelledError ? 'cancelled' : 'failed', why);
     const rest = left ?? own.op.data.remains;
-    const subject = `the standby of ${guest.name} is not refreshed`;
+    const subject = `the standby of ${guest.name} was not refreshed`;
     const reason = `${why}${rest === undefined ? '' : `; ${rest}`}`;
     throw error instanceof CancelledError
-      ? new BlockedError(...withSubject(subject, reason, { hint: 'refresh it again when that is over' }))
+      ? new BlockedError(...withSubject(subject, reason, { hint: 'repeat the refresh later' }))
       : new FailedError(
           ...withSubject(subject, reason, {
             hint: error instanceof PveError ? error.hint : undefined,
@@ -125,7 +125,7 @@ export async function refreshStandby(
     make === null
       ? [...deleted.map(({ note }) => note), ...(none === null ? [] : [none])].join('; ')
       : [
-          `holds the backup of ${formatAgo(make.backup.at, now)}, as ${guestLabel(make.copy)} on ${make.copy.node}`,
+          `standby ${guestLabel(make.copy)} on ${make.copy.node} is ready (backup from ${formatAgo(make.backup.at, now)})`,
           ...deleted.filter(({ result }) => result === 'kept').map(({ note }) => note),
         ].join('; ');
   endManualOperation(own, 'done', text);
@@ -139,7 +139,7 @@ async function restore(
   failover: () => string | null,
 ): Promise<string> {
   const { op, runtime } = context;
-  if (backup.archived === null) throw new FailedError(`the config inside ${volid} has not been read`);
+  if (backup.archived === null) throw new FailedError(`the config in ${volid} has not been read`);
   const description = composeDescription({
     sentence: `a standby of ${op.container}, restored from ${volid}. It waits, stopped and without a network, for a failover to start it. Don't start it: then nobody refreshes it any more.`,
     line: {
@@ -187,15 +187,16 @@ async function readBack(
   const api = await quorateApi(context, copy.cluster);
   const there = await readCopy(context, api, copy);
   const what = `${guestLabel(copy)} on ${copy.node}`;
-  if (there?.standby?.operation !== context.op.id) throw new FailedError(`${what} is not what was restored`);
+  if (there?.standby?.operation !== context.op.id)
+    throw new FailedError(`${what} is not the standby that this operation restored`);
   const { standby, config } = there;
   if (standby.onboot || !standby.cutOff)
-    throw new FailedError(`${what} ${standby.onboot ? 'has onboot=1' : 'is not cut off from the network'}`);
+    throw new FailedError(`${what} ${standby.onboot ? 'has onboot=1' : 'is not isolated from the network'}`);
   const path = config.mounts.find(({ kind }) => kind !== 'volume');
   const foreign = path?.key ?? rootHookSetting(config);
-  if (foreign !== null) throw new FailedError(`${what} has ${foreign} of its node`);
+  if (foreign !== null) throw new FailedError(`${what} has access to its node through ${foreign}`);
   // The protection flag came from the archive. From now on it means that an operator wants to keep the standby.
   if (there.protection) await setConfig(context, api, there, { protection: false });
   await detachFromSource(context, api, there);
-  return `it waits: stopped, onboot=0, its network cards cut off`;
+  return 'the standby is stopped, with onboot=0 and its network interfaces disconnected';
 }

@@ -31,10 +31,10 @@ async function remove(
   const release: CopyRemoval['release'] = async (there, api) => {
     const why = await whyNotRemovable(context, api, there, standby.operation);
     found.isChanged = why !== null;
-    return why === null ? null : `${name} on ${there.node} stays: ${why}`;
+    return why === null ? null : `${name} on ${there.node} is kept: ${why}`;
   };
   const instead = await removeCopy(context, record, { copy: standby, release, endsWithNode: true });
-  if (instead === null) return `${name} is deleted`;
+  if (instead === null) return `deleted ${name}`;
   return found.isChanged ? { note: instead, result: 'kept' } : instead;
 }
 
@@ -50,11 +50,11 @@ async function whyNotRemovable(
   { node, vmid, standby, protection, lock }: GuestDetail,
   operation: string,
 ): Promise<string | null> {
-  if (standby?.operation !== operation) return 'it is no standby any more';
+  if (standby?.operation !== operation) return 'it is no longer a standby';
   const why = standbyModification({ standby, protection });
   if (why !== null) return why;
-  if (lock !== null) return `it is locked (${lock}), and is deleted later`;
+  if (lock !== null) return `it is locked (${lock}) and will be deleted later`;
   const tasks = await api.tasks(node, { vmid, since: 0 }, { signal });
   const since = tasksSinceRestore(tasks, standby.tested).find((task) => !isTask(task, ...HARMLESS_TASKS));
-  return since === undefined ? null : `somebody has worked on it since its restore (${since.type})`;
+  return since === undefined ? null : `it was used after its restore (task ${since.type})`;
 }

@@ -36,8 +36,8 @@ export async function refreshStandbys(
   const series = await runEach(context, guests, async (guest) => {
     const { name, standby } = guest;
     if (standby === undefined)
-      throw new InputError(`the inventory wants no standby of ${name}`, {
-        hint: 'write standby: { node: … } to its entry',
+      throw new InputError(`no standby is configured for ${name}`, {
+        hint: 'add standby: { node: … } to its inventory entry',
       });
     try {
       const plan = await planStandby(context, guest, standby);
@@ -50,7 +50,7 @@ export async function refreshStandbys(
       throw error;
     }
   });
-  for (const name of series.left) recordRefresh(context, name, 'a failover went first', true);
+  for (const name of series.left) recordRefresh(context, name, 'postponed because of a failover', true);
   return series;
 }
 
@@ -81,13 +81,17 @@ export async function removeStandbys(
   return runEach(context, owners, async ({ name, old, guest }) => {
     if (guest === null)
       throw new BlockedError(
-        `${name} is not in the inventory, and the journal of its standby is gone: a person has to delete it`,
+        `${name} is not in the inventory and the journal of its standby is missing, so the standby must be deleted manually`,
         {
-          hint: old.map((standby) => `on ${standby.node}, \`${destroyStandbyCommand(standby)}\``).join('; '),
+          hint: old
+            .map((standby) => `on ${standby.node}, run \`${destroyStandbyCommand(standby)}\``)
+            .join('; '),
         },
       );
     const isBack = context.inventory.guests[name]?.standby !== undefined;
-    const none = isBack ? 'its next backup brings a new one, unless the inventory says standby: off' : null;
+    const none = isBack
+      ? 'a new standby is created after the next backup, unless you set standby: off'
+      : null;
     return refreshStandby(context, guest, { make: null, old, none });
   });
 }

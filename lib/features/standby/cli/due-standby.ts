@@ -54,7 +54,7 @@ export async function startDueStandbyRefresh(session: Session, result: RunResult
   }));
   if (!shouldStart) return null;
   function startedEntry(name: string) {
-    const problem = 'its refresh has begun, and has not ended yet';
+    const problem = 'its refresh has started but not finished';
     return [name, { at: now, newest: newest.get(name) ?? null, problem }] as const;
   }
   try {
@@ -64,7 +64,7 @@ export async function startDueStandbyRefresh(session: Session, result: RunResult
     );
     return [];
   } catch (error) {
-    return [`the refresh of standbys that is due could not be begun: ${messageOf(error)}`];
+    return [`cannot start the scheduled standby refresh: ${messageOf(error)}`];
   }
 }
 

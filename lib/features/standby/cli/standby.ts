@@ -52,7 +52,10 @@ async function list(session: Session, names: ReadonlySet<string>): Promise<ExitC
   ).filter(({ container }) => names.size === 0 || names.has(container));
   if (args.json) io.out(toJson(rows));
   else if (rows.length === 0)
-    printOut(io, 'no guest has a standby; to keep one ready, write standby: { node: NODE } to its entry');
+    printOut(
+      io,
+      "no guest has a standby; to create one, add standby: { node: NODE } to a guest's inventory entry",
+    );
   else io.out(standbyTable(rows, runtime.clock.now(), io.columns));
   printWarnings(io, problems);
   return problems.length > 0 ? EXIT.inconclusive : EXIT.ok;
@@ -94,24 +97,24 @@ async function preview(
   guest: ProtectedGuest,
 ): Promise<{ readonly text: string; readonly changes: boolean }> {
   const { name, standby: place } = guest;
-  if (place === undefined) return { text: `${name}: the inventory wants no standby`, changes: false };
+  if (place === undefined) return { text: `${name}: no standby is configured`, changes: false };
   const { make, old, none } = await planStandby(session, guest, place);
   const now = session.runtime.clock.now();
   const steps = [
     ...(make === null
       ? []
       : [
-          `restore ${make.volid}, the backup of ${formatAgo(make.backup.at, now)}, on ${make.copy.node} as ${guestLabel(make.copy)}`,
+          `restore ${make.volid} (created ${formatAgo(make.backup.at, now)}) on ${make.copy.node} as ${guestLabel(make.copy)}`,
         ]),
     ...old.map((standby) => `delete ${guestLabel(standby)}`),
   ];
   if (steps.length > 0) return { text: `${name}: would ${steps.join(', then ')}`, changes: true };
-  return { text: `${name}: ${none ?? 'has a standby of its newest backup'}`, changes: false };
+  return { text: `${name}: ${none ?? 'the standby is up to date'}`, changes: false };
 }
 
 async function drop(session: Session, names: ReadonlySet<string>, dryRun: boolean): Promise<ExitCode> {
   const { io } = session.invocation;
-  if (names.size === 0) throw new InputError('whose standby? `proxwarden standby drop NAME`');
+  if (names.size === 0) throw new InputError('specify a guest: `proxwarden standby drop NAME`');
   await cleanUpInterruptedRefreshes(session);
   const { standbys } = await findStandbys(session);
   const own = standbys.filter(({ container }) => names.has(container));
@@ -125,7 +128,7 @@ async function drop(session: Session, names: ReadonlySet<string>, dryRun: boolea
     io,
     kept.map(
       ({ container, node, kept: why, ...standby }) =>
-        `${container}: ${guestLabel(standby)} stays: ${why ?? ''} → see what is in it, then on ${node}, \`${guestCommand(standby, 'destroy')}\``,
+        `${container}: ${guestLabel(standby)} is kept: ${why ?? ''} → check its data, then run \`${guestCommand(standby, 'destroy')}\` on ${node}`,
     ),
   );
   const going = own.filter((standby) => standby.kept === null);
@@ -149,7 +152,7 @@ async function told(session: Session, { done, failed, left }: StandbySeriesResul
   else for (const { container, text } of done) printOut(io, `${container}: ${text}`);
   printWarnings(io, [
     ...failed.map(({ error: { message, hint } }) => (hint === undefined ? message : `${message} → ${hint}`)),
-    ...(left.length === 0 ? [] : [`not this time, a failover goes first: ${left.join(', ')}`]),
+    ...(left.length === 0 ? [] : [`postponed because of a failover: ${left.join(', ')}`]),
   ]);
   return only?.error.exitCode ?? EXIT.ok;
 }

@@ -33,7 +33,7 @@ export function standbyCopyOf(
       ...(given.failover.restoreVia === 'shell' && onlyRoot.length > 0
         ? [
             blockingIssue(
-              `a failover restores its ${onlyRoot.join(', ')} over the root shell, and a standby would lack ${onlyRoot.length === 1 ? 'it' : 'them'}`,
+              `a failover restores its ${onlyRoot.join(', ')} through the root shell, but a standby would lack ${onlyRoot.length === 1 ? 'it' : 'them'}`,
               null,
             ),
           ]

@@ -22,7 +22,7 @@ export function tagObstacle(access: TagAccess): TagObstacle | null {
   const left = registered.filter((tag) => !ours.includes(tag));
   const open = [...new Set([...list, ...ours])].join(';');
   return {
-    why: `the datacenter's options let only administrators set the tag${refused.length === 1 ? '' : 's'} ${listed(refused)}, and a failover onto a standby sets them`,
+    why: `the datacenter options allow only administrators to set the tag${refused.length === 1 ? '' : 's'} ${listed(refused)}, which a failover to a standby must set`,
     commands: [
       ...(left.length === registered.length
         ? []

@@ -1,19 +1,11 @@
 /** Formats the table of standbys. Pure. */
 import type { StandbyOverview } from '../../../decide/standby/overview.ts';
-import { guestNoun } from '../../../model/cluster/guest-kind.ts';
 import { formatSize, formatSpan } from '../../../util/units.ts';
 import { table } from '../../../tell/formats/tables.ts';
 
 export function standbyTable(rows: readonly StandbyOverview[], now: number, columns: number): string {
   return table(
-    [
-      guestNoun(rows.flatMap(({ ready, others }) => [ready ?? [], others].flat())).toUpperCase(),
-      'NODE',
-      'VMID',
-      'BACKUP OF',
-      'SIZE',
-      'STATE',
-    ],
+    ['GUEST', 'NODE', 'VMID', 'BACKUP', 'SIZE', 'STATE'],
     rows.map(({ container, ready, notes }) => [
       container,
       ready?.node ?? '-',
