@@ -1,5 +1,6 @@
 /** The final steps of a failover, after the copy has started serving clients. They are never rolled back. */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { stepLabel } from '../../model/step-names.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 import { messageOf, rethrowUnlessStepFailed, isResumable } from '../../util/errors.ts';
 import { runHooks } from '../operation/hooks.ts';
@@ -36,7 +37,7 @@ export async function runFinalSteps(context: OperationContext, copy: AttemptCopy
       await runStep(context, step);
     } catch (error) {
       if (isResumable(error, context)) throw error;
-      warnings.push(warning(`${step.name}: ${messageOf(error)}`).note);
+      warnings.push(warning(`${stepLabel(step.name)}: ${messageOf(error)}`).note);
     }
   }
   return [...warnings, ...op.steps.filter(isWarning).map((s) => s.note)];

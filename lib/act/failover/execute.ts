@@ -1,5 +1,6 @@
 /** Starts operations and resumes interrupted ones. */
 import type { Decision } from '../../model/decision.ts';
+import { stepLabel } from '../../model/step-names.ts';
 import { startedText } from '../../decide/times/estimates.ts';
 import {
   BlockedError,
@@ -131,13 +132,13 @@ export async function executeOperation(context: ActContext, op: Operation): Prom
       context.operations.save(op);
       const more = runningTaskText(operation);
       throw new FailedError(
-        `${op.id} (${op.container}) was interrupted after ${lastCompletedStep(op)}; its progress is in the journal${more === null ? '' : `, and ${more}`}`,
+        `${op.id} (${op.container}) was interrupted after ${stepLabel(lastCompletedStep(op))}; its progress is in the journal${more === null ? '' : `, and ${more}`}`,
         { hint: resumeHint(op), cause: error },
       );
     }
     if (error instanceof StateError)
       throw new StateError(
-        `${op.id} (${op.container}) stopped after ${lastCompletedStep(op)}: ${messageOf(error)}; no further requests were sent`,
+        `${op.id} (${op.container}) stopped after ${stepLabel(lastCompletedStep(op))}: ${messageOf(error)}; no further requests were sent`,
         { hint: resumeHint(op), cause: error },
       );
     if (error instanceof DeferredError) {

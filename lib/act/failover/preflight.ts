@@ -55,7 +55,7 @@ export async function preflight(context: OperationContext, action: FailoverActio
   const changed = actionDifference(decision.action, action, guest.cluster);
   if (changed !== null) throw new BlockedError(`the plan is out of date: ${changed}`);
   op.data.onboot ??= state.read().containers[guest.name]?.identity?.onboot ?? null;
-  return `still wanted: ${decision.verdict.reason}`;
+  return `${action.mode === 'planned' ? 'plan still valid' : 'failure confirmed'} (${decision.verdict.reason})`;
 }
 
 /**

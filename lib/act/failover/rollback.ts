@@ -3,6 +3,7 @@
  * started copy has been abandoned.
  */
 import { guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
+import { stepLabel } from '../../model/step-names.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
 import { copyName } from '../../decide/copies/names.ts';
@@ -138,7 +139,7 @@ export async function rollBack(
   if (failures.size > 0)
     return {
       status: 'failed',
-      text: `${messageOf(cause)}; the rollback also failed: ${[...failures].map(([name, error]) => `${name}: ${messageOf(error)}`).join('; ')}`,
+      text: `${messageOf(cause)}; the rollback also failed: ${[...failures].map(([name, error]) => `${stepLabel(name)}: ${messageOf(error)}`).join('; ')}`,
     };
   const { from } = action;
   const text = `${messageOf(cause)}${op.data.weStopped ? `; ${guestLabel(from)} is running on ${from.node} again` : ''}`;

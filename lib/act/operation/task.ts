@@ -14,6 +14,7 @@ import type { PveApi, TaskListEntry } from '../../pve/api.ts';
 import { NO_PROGRESS, readProgress } from '../../pve/replies/progress.ts';
 import { waitForTask } from '../../pve/task.ts';
 import { taskName, type StepRecord, type TaskRecord } from '../../model/operation.ts';
+import { stepLabel } from '../../model/step-names.ts';
 import { withFreeSpaceWatch } from './free-space-watch.ts';
 import { progressOf } from './progress.ts';
 import type { ArchiveTask } from '../../decide/times/estimates.ts';
@@ -227,7 +228,7 @@ async function requestTask(
         kind: 'note',
         level: 'info',
         container: op.container,
-        text: `${record.name}: ${messageOf(error)}; no ${what} was started, retrying`,
+        text: `${stepLabel(record.name)}: ${messageOf(error)}; no ${what} was started, retrying`,
       });
     }
   }
@@ -293,7 +294,7 @@ async function findTask(
     kind: 'note',
     level: 'info',
     container: op.container,
-    text: `${record.name}: following the existing task ${found}`,
+    text: `${stepLabel(record.name)}: following the existing task ${found}`,
   });
   return found;
 }
