@@ -8,6 +8,7 @@ import type { FailoverAction } from '../../lib/model/decision.ts';
 import type { ShellResult } from '../../lib/model/runtime.ts';
 import { openOperations } from '../../lib/state/operations.ts';
 import { at, lineOf, MAC, MINUTE } from '../decide/parts.ts';
+import { notedAs } from '../../lib/model/step-note.ts';
 import { ActBench } from './bench.ts';
 
 const ACTION: FailoverAction = {
@@ -63,8 +64,8 @@ class Shelf {
     return this.bench.run(moveConfig(this.context, { ...ACTION, ...action }));
   }
 
-  back(): Promise<string> {
-    return this.bench.run(moveConfigBack(this.context, ACTION.from));
+  async back(): Promise<string> {
+    return notedAs(await this.bench.run(moveConfigBack(this.context, ACTION.from))).note;
   }
 }
 

@@ -45,14 +45,14 @@ export async function removeRedundantCopies(
     await remindOfOldCopies(context, due, plan);
     if (toDelete.length > 0)
       await deleteSupersededCopies(context, due, toDelete, {
-        reason: 'they hold nothing of their own (cleanup)',
+        reason: 'automatic cleanup of old copies that contain no unique data',
         plan: planAutoCleanup,
       });
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
     // Another run is already cleaning up.
     if (error instanceof LockedError) return;
-    const text = `its older copies could not be looked after (${messageOf(error)}); tried again tomorrow`;
+    const text = `cleanup of old copies failed (${messageOf(error)}); retrying tomorrow`;
     reporter.report({ kind: 'note', level: 'warn', container: due.name, text });
   }
 }
@@ -77,8 +77,8 @@ async function remindOfOldCopies(
     const bytes = volumeBytes({ mounts: [...disks] });
     return `${copyName(old)}${bytes === null ? '' : ` (${formatSize(bytes)})`}: ${stays ?? ''}`;
   });
-  const text = `older copies are kept until you delete them: ${copies.join('; ')}. See what is in them with \`proxwarden cleanup ${name} --dry-run\``;
-  const title = `${name}: older copies wait for you to delete them`;
+  const text = `old copies are kept until you delete them: ${copies.join('; ')}. Run \`proxwarden cleanup ${name} --dry-run\` to review them`;
+  const title = `${name}: old copies need manual cleanup`;
   reporter.report({ kind: 'note', level: 'warn', container: name, title, text });
 }
 

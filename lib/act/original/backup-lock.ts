@@ -33,15 +33,15 @@ export function staleLockFinding(
   const isEmpty = detail?.savedStopped === true && (isLocked || detail.lock === null);
   if (!isLocked && !isEmpty) return null;
   const key = copyName(copy, guest.cluster);
-  const empty = `${key} is stopped; a backup that was cut short makes it look as if it ran`;
-  const what = `${key} is still locked by a backup that was cut short`;
-  const unlocking = `on ${node}, \`${guestCommand(copy, 'unlock')}\``;
+  const empty = `${key} is stopped, but appears to be running because an interrupted backup left its QEMU process behind`;
+  const what = `${key} is still locked by an interrupted backup`;
+  const unlocking = `run \`${guestCommand(copy, 'unlock')}\` on ${node}`;
   if (isLocked && inventory.clusters[cluster]?.shell == null)
     return {
       container: guest.name,
       text: isEmpty
-        ? `${empty}, and keeps it locked: ${unlocking}, then ProxWarden switches it off`
-        : `${what}, so it can be neither ${copy.type === 'qemu' ? '' : 'started, '}stopped nor backed up: ${unlocking}`,
+        ? `${empty}; the VM is still locked, so ${unlocking}, then ProxWarden stops the process`
+        : `${what}, so it cannot be ${copy.type === 'qemu' ? '' : 'started, '}stopped or backed up; ${unlocking}`,
       act: null,
     };
   const steps: Step[] = [
@@ -51,10 +51,10 @@ export function staleLockFinding(
   return {
     container: guest.name,
     text: isEmpty
-      ? `${empty}: it is ${isLocked ? 'unlocked and ' : ''}switched off`
-      : `${what}, and none runs on ${node} now: it is unlocked`,
+      ? `${empty}; the VM will be ${isLocked ? 'unlocked and ' : ''}powered off`
+      : `${what}, and no backup is running on ${node}; the lock will be removed`,
     act: (context) =>
-      runReconcileOperation(context, guest, `${isLocked ? 'unlock' : 'switch off'} ${key}`, () => steps),
+      runReconcileOperation(context, guest, `${isLocked ? 'unlock' : 'power off'} ${key}`, () => steps),
   };
 }
 
@@ -65,12 +65,12 @@ export async function removeBackupLock(
 ): Promise<string> {
   const api = await quorateApi(context, cluster);
   await runShellCommand(context, api, {
-    shell: shellOf(context, cluster, 'the lock'),
+    shell: shellOf(context, cluster, 'the lock of the guest'),
     nodes: [node],
     what: guestCommand({ vmid, type }, 'unlock'),
     order: { kind: 'unlock', vmid },
   });
-  return `${guestLabel({ vmid, type })} on ${node} is locked no more`;
+  return `${guestLabel({ vmid, type })} on ${node} is unlocked`;
 }
 
 /** Stops the QEMU process, unless someone has started the VM in the meantime. */
@@ -90,10 +90,10 @@ async function stopLeftoverQemu(
       const { status } = await api.guestDetail(node, vmid, { signal });
       if (status !== 'stopped')
         throw new BlockedError(
-          `${guestLabel({ vmid, type })} on ${node} is ${status ?? 'of unknown state'} now`,
+          `${guestLabel({ vmid, type })} on ${node} is now ${status ?? 'in an unknown state'}`,
         );
     },
     issue: (api) => api.stop(node, vmid, { signal }),
   });
-  return `${guestLabel({ vmid, type })} on ${node} is off`;
+  return `${guestLabel({ vmid, type })} on ${node} is powered off`;
 }

@@ -31,13 +31,15 @@ export async function waitUntilVmIdle(
     const rate = ((now.diskBytes ?? 0) - (last.diskBytes ?? 0)) / Math.max(now.readAt - last.readAt, 1);
     if (rate * 1000 < BUSY_BYTES_PER_SECOND || now.readAt - before.readAt >= guest.rebootGraceMs) return;
     if (probesPass(guest, await probeOnce(context)))
-      throw new FailedError(`${guestLabel(now)} on ${node} answers again, and is not switched off`);
+      throw new FailedError(
+        `${guestLabel(now)} on ${node} passes its checks again, so it was not powered off`,
+      );
     if (last === before)
       reporter.report({
         kind: 'note',
         level: 'warn',
         container: op.container,
-        text: `${guestLabel(now)} does not shut down, and is at work on its disks, as when it installs updates: it is not switched off before it has come to rest, or for ${formatDuration(guest.rebootGraceMs)} (rebootGrace)`,
+        text: `${guestLabel(now)} has not shut down, but its disks are busy (it may be installing updates); waiting up to ${formatDuration(guest.rebootGraceMs)} (rebootGrace) for it to become idle before powering it off`,
       });
     last = now;
     await runtime.clock.sleep(POLL_INTERVAL_MS, signal);

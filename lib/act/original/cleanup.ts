@@ -10,7 +10,7 @@ import {
 import { parseLineage, withLineage } from '../../model/copies/lineage.ts';
 import { homeOf } from '../../decide/copies/home.ts';
 import { assess } from '../../decide/decide.ts';
-import { copyKey } from '../../decide/copies/names.ts';
+import { copyKey, copyName } from '../../decide/copies/names.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import { BlockedError, InputError } from '../../util/errors.ts';
 import type { ReplicationJob } from '../../model/cluster/replication.ts';
@@ -23,6 +23,7 @@ import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { removeEach, type RemovalResult } from '../operation/batch-removal.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
+import type { StepNote } from '../../model/step-note.ts';
 
 interface CleanupStrategy {
   readonly reason: string;
@@ -45,7 +46,7 @@ export async function observeForCleanup(context: ActContext, guest: ProtectedGue
     guests: { ...context.inventory.guests, [guest.name]: guest },
   };
   const found = assess(inventory, observation, state).find((a) => a.guest.name === guest.name);
-  if (found === undefined) throw new InputError(`${guest.name} is mode: off`);
+  if (found === undefined) throw new InputError(`${guest.name} has mode: off in the inventory`);
   const { copies, verdict } = found;
   const { current } = copies;
   const macs = current === null ? [] : knownMacs(guest, current, observation, state.containers[guest.name]);
@@ -68,12 +69,12 @@ export async function deleteSupersededCopies(
   context: ActContext,
   guest: ProtectedGuest,
   entries: readonly CleanupEntry[],
-  { reason = 'asked for by hand', plan = planManualCleanup }: Partial<CleanupStrategy> = {},
+  { reason = 'requested manually', plan = planManualCleanup }: Partial<CleanupStrategy> = {},
 ): Promise<RemovalResult> {
   return removeEach(context, guest, {
     kind: 'cleanup',
     reason,
-    what: `delete ${entries.map(({ old }) => copyKey(old)).join(', ')}`,
+    what: `delete ${entries.map(({ old }) => copyName(old, guest.cluster)).join(', ')}`,
     verb: 'delete',
     first: { name: 'note its home', run: recordHome },
     each: entries
@@ -86,13 +87,13 @@ export async function deleteSupersededCopies(
 }
 
 /** Records the guest's home node. Only the original and its successor show it, and they may be about to be deleted. */
-async function recordHome(context: OperationContext): Promise<string> {
+async function recordHome(context: OperationContext): Promise<StepNote> {
   const { guest, signal } = context;
-  if (guest.home !== null) return `the inventory says ${guest.home}`;
+  if (guest.home !== null) return { note: `${guest.home} is set in the inventory`, result: 'skipped' };
   const { copies, observation } = await observeForCleanup(context, guest);
   const { current } = copies;
   const home = homeOf(guest, copies, observation);
-  if (current === null || home === null) return 'it is not known';
+  if (current === null || home === null) return { note: 'the home node is unknown', result: 'skipped' };
   const api = await quorateApi(context, current.cluster);
   const { description } = await api.guestDetail(current.node, current.vmid, { signal });
   const line = parseLineage(description);
@@ -118,9 +119,9 @@ async function deleteCopy(
     if (removableEntries(plan).some((e) => copyKey(e.old) === key)) return null;
     const entry = plan.entries.find((e) => copyKey(e.old) === key);
     const gate = plan.gates.find((g) => !g.ok);
-    return gate?.evidence ?? entry?.stays ?? 'it is not there any more';
+    return gate?.evidence ?? entry?.stays ?? 'the copy no longer exists';
   };
   const stays = await removeCopy(context, record, { copy: old, release });
   if (stays !== null) throw new BlockedError(stays);
-  return `${key} is deleted`;
+  return `deleted ${copyName(old, guest.cluster)}`;
 }

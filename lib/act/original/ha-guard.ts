@@ -58,7 +58,7 @@ export async function setGuard(
   const { node } = original;
   const rules = supportsHaRules(await api.version({ signal: context.signal }));
   await (rules ? setRuleGuard : setGroupGuard)(context, api, original, operation);
-  return `guard ${haSid(original)} is in place: ${guestLabel(original)} will not start when ${node} returns`;
+  return `autostart block ${haSid(original)} is set, so ${guestLabel(original)} will not start when ${node} recovers`;
 }
 
 /** Takes ownership of another host's guard, so that it remains when that host yields and rolls back. Idempotent. */
@@ -76,7 +76,7 @@ export async function takeOverGuard(
   if (await isOwn()) return;
   await writeAndVerify(context, {
     api,
-    what: `change of the comment of the HA entry ${sid}`,
+    what: `comment update of HA entry ${sid}`,
     write: () => api.setHaComment(sid, guardComment(operation), { signal: context.signal }),
     isApplied: isOwn,
   });
@@ -98,9 +98,11 @@ async function setGroupGuard(
       holds: async () => (await findGroup()) !== undefined,
     });
   const existing = await findGroup();
-  if (existing === undefined) throw new FailedError(`HA group ${group} has gone again`);
+  if (existing === undefined) throw new FailedError(`HA group ${group} disappeared after it was created`);
   if (!existing.restricted || existing.nodes.length !== 1 || existing.nodes[0] !== node)
-    throw new FailedError(`HA group ${group} is not restricted to ${node} alone: the guard could start it`);
+    throw new FailedError(
+      `HA group ${group} is not restricted to ${node} alone, so the HA manager could start the guest elsewhere`,
+    );
   const findEntry = () => findHaEntry(context, api, sid);
   if ((await findEntry()) === undefined)
     await writeUnlessPresent(context, api, `the HA entry ${sid}`, {
@@ -110,7 +112,9 @@ async function setGroupGuard(
     });
   const after = await findEntry();
   if (after === undefined || after.state !== 'disabled' || after.group !== group)
-    throw new FailedError(`the guard of ${sid} on ${node} reads back as ${describeEntry(after)}`);
+    throw new FailedError(
+      `cannot verify the autostart block ${sid} on ${node}: its HA entry is ${describeEntry(after)}`,
+    );
 }
 
 async function setRuleGuard(
@@ -134,7 +138,9 @@ async function setRuleGuard(
     });
   const entry = await findEntry();
   if (entry === undefined || !hasGuardComment(entry) || !['ignored', 'disabled'].includes(entry.state))
-    throw new FailedError(`the guard of ${sid} on ${node} reads back as ${describeEntry(entry)}`);
+    throw new FailedError(
+      `cannot verify the autostart block ${sid} on ${node}: its HA entry is ${describeEntry(entry)}`,
+    );
   if ((await findRule()) === undefined) {
     // If the entry is already `disabled`, someone has removed its rule.
     await setState(context, api, entry, 'ignored');
@@ -156,7 +162,9 @@ async function setRuleGuard(
   if (now !== undefined) await setState(context, api, now, 'disabled');
   const [after, bound] = [await findEntry(), await findRule()];
   if (after === undefined || after.state !== 'disabled')
-    throw new FailedError(`the guard of ${sid} on ${node} reads back as ${describeEntry(after)}`);
+    throw new FailedError(
+      `cannot verify the autostart block ${sid} on ${node}: its HA entry is ${describeEntry(after)}`,
+    );
   if (bound === undefined || !isStrictRule(bound, original)) await setState(context, api, after, 'ignored');
   assertStrict(bound, original);
 }
@@ -171,15 +179,16 @@ async function ruleOf({ signal }: ActContext, api: PveApi, original: Original): 
 }
 
 function assertStrict(rule: HaRule | undefined, original: Original): asserts rule is HaRule {
-  if (rule === undefined) throw new FailedError(`HA rule ${guardRule(original)} has gone again`);
+  if (rule === undefined)
+    throw new FailedError(`HA rule ${guardRule(original)} disappeared after it was created`);
   if (!isStrictRule(rule, original))
     throw new FailedError(
-      `HA rule ${rule.rule} does not bind ${haSid(original)} strictly to ${original.node} alone: the guard could start it`,
+      `HA rule ${rule.rule} does not bind ${haSid(original)} strictly to ${original.node} alone, so the HA manager could start the guest elsewhere`,
     );
 }
 
 function describeEntry(entry: HaEntry | undefined): string {
-  return entry === undefined ? 'absent' : `${entry.state} in ${entry.group ?? 'no group'}`;
+  return entry === undefined ? 'missing' : `${entry.state} in ${entry.group ?? 'no group'}`;
 }
 
 async function findHaEntry({ signal }: ActContext, api: PveApi, sid: string): Promise<HaEntry | undefined> {
@@ -276,7 +285,7 @@ async function removeGroup(context: ActContext, api: PveApi, group: string): Pro
       kind: 'note',
       level: 'debug',
       container: null,
-      text: `HA group ${group} stays: ${error.message}`,
+      text: `HA group ${group} was not removed: ${error.message}`,
     });
   }
 }

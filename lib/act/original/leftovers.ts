@@ -43,7 +43,9 @@ export function unstartedCopyFinding(
   });
   const op = context.operations.list().operations.find((o) => o.id === pending.operation);
   const attempt = attemptOf(pending, context.state.read().containers[guest.name]);
-  const unknown = toFinding(`is an unfinished copy of ${pending.operation ?? '?'}, which is not known here`);
+  const unknown = toFinding(
+    `is an unfinished copy from operation ${pending.operation ?? '?'}, which is unknown to this ProxWarden host`,
+  );
   if (op === undefined ? attempt === undefined : op.status === 'running') return unknown;
   const view = observation.clusters[pending.cluster];
   const detail = detailOfCopy(observation, pending);
@@ -53,37 +55,37 @@ export function unstartedCopyFinding(
   if (!apiResponds(view, node))
     return {
       ...toFinding(
-        `is left over from ${pending.operation ?? '?'}, and ${node} does not answer: ProxWarden sees to it when that node is back`,
+        `is left over from ${pending.operation ?? '?'}, and ${node} does not respond; ProxWarden handles the copy when the node is back online`,
       ),
       later: true,
     };
-  const manual = 'keep it or destroy it by hand';
+  const manual = 'keep the copy or destroy it manually';
   if (detail !== undefined && isRetired(detail))
     return toFinding(
-      `was to be replaced by the restore of ${pending.operation ?? '?'}, which was cut short: when no restore of it runs any more, on ${node}: \`${guestCommand(pending, 'unlock')}\``,
+      `was being replaced by the restore of ${pending.operation ?? '?'}, which was interrupted; once no restore of it is running, run \`${guestCommand(pending, 'unlock')}\` on ${node}`,
     );
   if (detail !== undefined && parseLineage(detail.description) === null)
     return partialRestoreFinding(context, guest, { remains: attempt ?? pending, detail, op });
   if (op === undefined) return unknown;
   // Anyone can edit the lineage line in the GUI, and a manual start does not update it.
   if (op.steps.some(({ task }) => isTask(task, 'start') && task.vmid === pending.vmid))
-    return toFinding(`was started by ${op.id}, but its line says that it never was: ${manual}`);
+    return toFinding(`was started by ${op.id}, but its lineage says that it was never started; ${manual}`);
   if (detail?.status === 'running')
-    return toFinding(`is left over from ${op.id}, and somebody has started it: ${manual}`);
+    return toFinding(`is left over from ${op.id}, and was started outside ProxWarden; ${manual}`);
   if (detail?.lastTask != null && detail.lastTask.endedAt >= pending.since)
     return toFinding(
-      `is left over from ${op.id}, and ${detail.lastTask.user} has used it since (${detail.lastTask.type}): ${manual}`,
+      `is left over from ${op.id}, and ${detail.lastTask.user} has used it since (${detail.lastTask.type}); ${manual}`,
     );
   const { moved } = op.data;
   const remove: Step = { name: 'remove copy', run: (o, r) => removeUnstarted(o, r, pending, op.id) };
   return {
     container: guest.name,
-    text: `${key} is left over from ${op.id}, which ${op.status}: it is removed`,
+    text: `${key} is left over from ${op.id} (${op.status}) and will be deleted`,
     act: (c) =>
       runReconcileOperation(
         c,
         guest,
-        `remove the unfinished ${key}`,
+        `delete the unfinished copy ${key}`,
         () => [remove, ...(moved === null ? [] : [moveConfigBackStep(op)])],
         { moved },
       ),
@@ -109,7 +111,7 @@ export function movedConfigFinding(
   const { moved } = op.data;
   return {
     container: guest.name,
-    text: `the config of ${copyName(from)} is in /etc/pve/${moved.to}, where ${op.id}, which ${op.status}, has left it: it is moved back`,
+    text: `the config of ${copyName(from)} was left in /etc/pve/${moved.to} by ${op.id} (${op.status}) and will be moved back`,
     act: (c) =>
       runReconcileOperation(
         c,
@@ -153,7 +155,7 @@ export function wronglyRetiredFinding(
   if (!listed.tags.includes(RETIRED_TAG) && (detail === undefined || !isRetired(detail))) return null;
   if (!apiResponds(view, node)) return null;
   const key = copyName(current, guest.cluster);
-  const text = `${key} is the current copy, and it is marked as retired (${RETIRED_TAG}), so its onboot may be off`;
+  const text = `${key} is the current copy but is marked as retired (${RETIRED_TAG}), so its onboot may be off`;
   const op = context.operations
     .list()
     .operations.findLast((o) => o.container === guest.name && o.kind === 'failover');
@@ -171,22 +173,22 @@ export function wronglyRetiredFinding(
   if (!wasUnsuccessful)
     return {
       container: guest.name,
-      text: `${text}: if no later copy of it is in use, on ${node}, \`${guestCommand(current, 'set', '--onboot 1')}\` and take the tag ${RETIRED_TAG} away`,
+      text: `${text}; if no newer copy is in use, run \`${guestCommand(current, 'set', '--onboot 1')}\` on ${node} and remove the tag ${RETIRED_TAG}`,
       act: null,
     };
   const onboot = guest.failover.autostart === 'proxwarden' ? null : op.data.onboot;
   return {
     container: guest.name,
-    text: `${text}, by ${op.id}, which came to nothing: it is put back as it was`,
+    text: `${text}; the unsuccessful failover ${op.id} left this mark, and it will be reverted`,
     act: (c) =>
-      runReconcileOperation(c, guest, `put ${key} back as it was before ${op.id}`, () => [
+      runReconcileOperation(c, guest, `revert the changes of ${op.id} to ${key}`, () => [
         {
           name: 'put back',
           run: async (o) => {
             const api = await quorateApi(o, cluster);
             const sentence = `the failover ${op.id} of ${guest.name} came to nothing; this is the current copy.`;
             await unretire(o, api, current, { onboot, sentence });
-            return `${guestLabel(current)} on ${node} is not marked as retired any more`;
+            return `${guestLabel(current)} on ${node} is no longer marked as retired`;
           },
         },
       ]),
@@ -209,9 +211,9 @@ export function unwantedOnbootFinding(
   const key = copyName(current, guest.cluster);
   return {
     container: guest.name,
-    text: `${key} has onboot=1, and it is ProxWarden that starts it after a boot (autostart: proxwarden): onboot goes off`,
+    text: `${key} has onboot=1, but ProxWarden starts it after a boot (autostart: proxwarden); it will be set to onboot=0`,
     act: (context) =>
-      runReconcileOperation(context, guest, `keep the onboot of ${key} off`, () => [
+      runReconcileOperation(context, guest, `set onboot=0 on ${key}`, () => [
         {
           name: 'onboot off',
           run: async (c) => {
@@ -243,14 +245,16 @@ export function leftoverGuardFinding(
   const key = copyName(current, guest.cluster);
   return {
     container: guest.name,
-    text: `${key} is current and guarded (${guardText(guard)}), which an earlier operation has left: the guard is removed`,
+    text: `${key} is the current copy but has an autostart block (${guardText(guard)}) from an earlier operation; the block will be removed`,
     act: (context) =>
-      runReconcileOperation(context, guest, `remove the guard of ${key}`, () => [
+      runReconcileOperation(context, guest, `remove the autostart block of ${key}`, () => [
         {
           name: 'remove guard',
           run: async (c) => {
             const api = await quorateApi(c, current.cluster);
-            return (await removeGuard(c, api, current)) ? 'removed' : 'there is none';
+            return (await removeGuard(c, api, current))
+              ? 'removed'
+              : { note: 'no autostart block', result: 'skipped' };
           },
         },
       ]),
@@ -269,14 +273,19 @@ function leftoverOnbootFinding(
   const key = copyName(current, guest.cluster);
   return {
     container: guest.name,
-    text: `${key} is current, and its onboot is still off from ${note.by.join(', ')}, which came to nothing: it is put back as it was`,
+    text: `${key} is the current copy but still has onboot=0 from ${note.by.join(', ')}, which did not complete; the previous value will be restored`,
     act: (context) =>
-      runReconcileOperation(context, guest, `put the onboot of ${key} back`, () => [
+      runReconcileOperation(context, guest, `restore the onboot setting of ${key}`, () => [
         {
           name: 'onboot',
           run: async (c, r) => {
             const api = await quorateApi(c, current.cluster);
-            return (await restoreOnbootByApi(c, r, api, current)) ?? 'it is as it was';
+            return (
+              (await restoreOnbootByApi(c, r, api, current)) ?? {
+                note: 'onboot is already restored',
+                result: 'skipped',
+              }
+            );
           },
         },
       ]),

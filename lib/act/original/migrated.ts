@@ -14,6 +14,7 @@ import { setConfig } from '../operation/read-back.ts';
 import { runReconcileOperation } from '../operation/reconcile-operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import type { ReconcileFinding } from './finding.ts';
+import type { StepNote } from '../../model/step-note.ts';
 
 /** The notes of a locked guest can't be written, so it waits for a later run. */
 export function migrationFindings(guest: ProtectedGuest, observation: Observation): ReconcileFinding[] {
@@ -27,12 +28,12 @@ export function migrationFindings(guest: ProtectedGuest, observation: Observatio
       const key = copyName({ ...moved, node: moved.to }, guest.cluster);
       return {
         container: guest.name,
-        text: `${migrationText(moved)}: its lineage is updated`,
+        text: `${migrationText(moved)}; its lineage will be updated`,
         act: (context) =>
           runReconcileOperation(
             context,
             guest,
-            `follow ${key}, which was migrated from ${moved.from}`,
+            `update the lineage of ${key}, which was migrated from ${moved.from}`,
             () => [{ name: 'bring its line up to date', run: (c) => recordMigration(c, moved) }],
           ),
       };
@@ -40,13 +41,14 @@ export function migrationFindings(guest: ProtectedGuest, observation: Observatio
 }
 
 /** Reads the facts again before it writes. */
-async function recordMigration(context: OperationContext, moved: MigratedCopy): Promise<string> {
+async function recordMigration(context: OperationContext, moved: MigratedCopy): Promise<StepNote> {
   const { guest, signal } = context;
   const { cluster, to: node, vmid } = moved;
   const now = migratedCopies(guest, await observeGuestFresh(context, guest)).find(
     (copy) => copy.cluster === cluster && copy.vmid === vmid,
   );
-  if (now === undefined) return `the lineage of ${guestLabel(moved)} is up to date`;
+  if (now === undefined)
+    return { note: `the lineage of ${guestLabel(moved)} is up to date`, result: 'skipped' };
   if (now.problem !== null) throw new FailedError(now.problem);
   const api = await quorateApi(context, cluster);
   const { description } = await api.guestDetail(now.to, vmid, { signal });
@@ -54,5 +56,5 @@ async function recordMigration(context: OperationContext, moved: MigratedCopy): 
   if (line === null || formatLineage(line) !== formatLineage(now.line) || now.to !== node)
     throw new FailedError(`${guestLabel(moved)} has changed since it was read on ${node}`);
   await setConfig(context, api, { node, vmid }, { description: withLineage(description, { ...line, node }) });
-  return `${guestLabel(moved)} belongs to ${node} now`;
+  return `the lineage of ${guestLabel(moved)} now names ${node}`;
 }

@@ -31,7 +31,7 @@ export function missingOnbootFinding(
   // leftovers.ts reverts such a copy completely.
   if (detail.tags.includes(RETIRED_TAG)) return null;
   const key = copyName(current, guest.cluster);
-  const text = `${key} has onboot=0, and had onboot=1 before it was last moved: it gets onboot=1 back`;
+  const text = `${key} has onboot=0, but had onboot=1 before its last move; onboot=1 will be restored`;
   return restoreOnbootFinding(guest, current, text);
 }
 
@@ -42,7 +42,7 @@ function restoreOnbootFinding(guest: ProtectedGuest, current: Copy, text: string
     container: guest.name,
     text,
     act: (context) =>
-      runReconcileOperation(context, guest, `give ${key} its onboot back`, () => [
+      runReconcileOperation(context, guest, `restore onboot=1 on ${key}`, () => [
         {
           name: 'onboot',
           run: async (c) => {
@@ -74,12 +74,17 @@ export function withheldOnbootFinding(
   const what = `${key} still has onboot=0 from autostart: proxwarden, so nothing starts it after a boot`;
   const obstacle = onbootReturnObstacle(guest, copies, observation, record);
   if (obstacle !== null)
-    return { container: guest.name, text: `${what}; it stays off while ${obstacle}`, act: null, later: true };
+    return {
+      container: guest.name,
+      text: `${what}; onboot stays 0 while ${obstacle}`,
+      act: null,
+      later: true,
+    };
   if (record.onbootBefore === 'on')
-    return restoreOnbootFinding(guest, current, `${what}; it gets onboot=1 back`);
+    return restoreOnbootFinding(guest, current, `${what}; onboot=1 will be restored`);
   return {
     container: guest.name,
-    text: `${what}. Its earlier value is not known. To turn it on, run \`${guestCommand(current, 'set', '--onboot 1')}\` on ${current.node}; to leave it off, run \`proxwarden ack ${guest.name}\``,
+    text: `${what}. The previous value is unknown. To enable autostart, run \`${guestCommand(current, 'set', '--onboot 1')}\` on ${current.node}; to keep onboot=0, run \`proxwarden ack ${guest.name}\``,
     act: null,
   };
 }

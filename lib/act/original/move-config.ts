@@ -5,7 +5,6 @@
  * operation recognize it.
  */
 import { configPath, guestLabel } from '../../model/cluster/guest-kind.ts';
-import { copyKey } from '../../decide/copies/names.ts';
 import { lineageMatchesGuest, parseLineage } from '../../model/copies/lineage.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
 import { isFresh } from '../../decide/proof/evidence.ts';
@@ -21,6 +20,8 @@ import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { pollForEffect } from '../operation/read-back.ts';
 import { proveOtherCopiesOff } from './prove-off.ts';
 import { runShellCommand, shellNodes, shellOf } from '../operation/shell.ts';
+import type { StepNote } from '../../model/step-note.ts';
+import { copyName } from '../../decide/copies/names.ts';
 
 /**
  * The paths of a config below /etc/pve, before and after the move: `CT101-of-web-epoch0-from-home-pve1-by-op-….conf`.
@@ -42,8 +43,8 @@ export function movedConfigText({ op }: Pick<OperationContext, 'op'>): string {
  * the guest. Throws BlockedError.
  */
 export async function checkConfigMovable(context: OperationContext, action: FailoverAction): Promise<string> {
-  const { key } = await readConfigByShell(context, action);
-  return `${key} is where it is believed to be, and can be moved aside`;
+  await readConfigByShell(context, action);
+  return `the config of ${copyName(action.from, context.guest.cluster)} is verified and can be moved aside`;
 }
 
 /**
@@ -55,26 +56,26 @@ export async function moveConfig(context: OperationContext, action: FailoverActi
   const { from } = action;
   const api = await quorateApi(context, from.cluster);
   const at = await nodeOf(api, from.vmid, context);
-  let proof = 'it had been moved before this run was cut';
+  let proof = 'moved before the interruption';
   if (at !== null || op.data.moved === null) {
     if (at !== from.node)
       throw new BlockedError(
-        `${guestLabel(from)} is ${at === null ? 'in no list' : `on ${at}`} and not on ${from.node}: nothing is moved`,
+        `${guestLabel(from)} is ${at === null ? 'missing from the cluster' : `on ${at}`}, but was expected on ${from.node}; its config was not moved`,
       );
     const { sha1 } = await readConfigByShell(context, action);
     const proven = await proveOtherCopiesOff(context, action);
     proof = proven.said;
     if (!action.sourceAlive && proven.answers)
       throw new BlockedError(
-        `${from.node} is back, with data that is newer than the backup: nothing is moved`,
+        `${from.node} is back online with data newer than the backup; the config was not moved`,
       );
     if (!isFresh(proven.at, runtime.clock.now()))
-      throw new BlockedError('the proof has grown old before the config could be moved');
+      throw new BlockedError('the proof that the original is down expired before the config could be moved');
     op.data.moved = { ...configPaths(op, from), sha1, askedAt: runtime.clock.now() };
     operations.save(op);
   }
   await moveAndVerify(context, action, api);
-  return `${proof}; the config of ${guestLabel(from)} is in ${movedConfigText(context)} now, its disks are untouched on ${from.node}`;
+  return `${proof}; the config of ${guestLabel(from)} is now in ${movedConfigText(context)}, and its disks on ${from.node} are unchanged`;
 }
 
 /** Requests the journaled move, and verifies that the vmid is no longer listed on its node. */
@@ -123,10 +124,10 @@ async function moveAndVerify(context: OperationContext, action: FailoverAction, 
 export async function moveConfigBack(
   context: OperationContext,
   from: Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>,
-): Promise<string> {
+): Promise<StepNote> {
   const { op, operations } = context;
   const { moved } = op.data;
-  if (moved === null) return 'nothing was moved';
+  if (moved === null) return { note: 'the config was not moved', result: 'skipped' };
   const { cluster, node, vmid } = from;
   const api = await quorateApi(context, cluster);
   const what = `move of the config of ${guestLabel(from)} back to ${node}`;
@@ -148,9 +149,9 @@ export async function moveConfigBack(
   const at = await nodeOf(api, vmid, context);
   if (at !== null)
     throw new BlockedError(
-      `vmid ${vmid} is taken on ${at}: the config of ${op.container} stays in ${movedConfigText(context)}`,
+      `vmid ${vmid} is in use on ${at}, so the config of ${op.container} stays in ${movedConfigText(context)}`,
       {
-        hint: `when that vmid is free again, on a node: \`mv ${movedConfigText(context)} /etc/pve/${moved.from}\``,
+        hint: `when the vmid is free, run \`mv ${movedConfigText(context)} /etc/pve/${moved.from}\` on any node`,
       },
     );
   operations.assertLease(op);
@@ -168,14 +169,14 @@ export async function moveConfigBack(
     if (error.outcome === 'not-sent')
       throw new BlockedError(
         `${messageOf(error)}; the config of ${op.container} stays in ${movedConfigText(context)}`,
-        { hint: `on a node: \`mv ${movedConfigText(context)} /etc/pve/${moved.from}\``, cause: error },
+        { hint: `run \`mv ${movedConfigText(context)} /etc/pve/${moved.from}\` on any node`, cause: error },
       );
     cause = error;
   }
   if ((await pollForEffect(context, { sentAt, what, cause, poll: isBack })) === true)
-    return done(`the config of ${guestLabel(from)} is on ${node} again`);
+    return done(`the config of ${guestLabel(from)} is back on ${node}`);
   throw new FailedError(
-    `${guestLabel(from)} is not on ${node} again${cause === undefined ? '' : ` (${messageOf(cause)})`}: its config is in ${movedConfigText(context)}`,
+    `cannot move the config of ${guestLabel(from)} back to ${node}${cause === undefined ? '' : ` (${messageOf(cause)})`}; it is still in ${movedConfigText(context)}`,
     { cause },
   );
 }
@@ -186,13 +187,12 @@ export async function moveConfigBack(
 async function readConfigByShell(
   context: OperationContext,
   action: FailoverAction,
-): Promise<{ readonly key: string; readonly sha1: string }> {
+): Promise<{ readonly sha1: string }> {
   const { op, guest, inventory, runtime, signal, silences } = context;
   const { from } = action;
   const api = await quorateApi(context, from.cluster);
   const cluster = inventory.clusters[from.cluster];
-  if (cluster === undefined)
-    throw new BlockedError(`cluster ${from.cluster} is not in the inventory any more`);
+  if (cluster === undefined) throw new BlockedError(`cluster ${from.cluster} is no longer in the inventory`);
   const view = await clusterView({ api, cluster, runtime, signal, silences });
   await addDetails(view, [from], { api, cluster, runtime, signal });
   let text: string;
@@ -226,10 +226,10 @@ async function readConfigByShell(
   ];
   if (sha1 === undefined || obstacles.length > 0)
     throw new BlockedError(
-      `the config of ${guestLabel(from)} on ${from.node} is not moved aside: ${obstacles.join('; ')}`,
-      { hint: `set failover.identity: new-vmid for ${guest.name}, or put that right` },
+      `cannot move aside the config of ${guestLabel(from)} on ${from.node}: ${obstacles.join('; ')}`,
+      { hint: `fix this, or set failover.identity: new-vmid for ${guest.name}` },
     );
-  return { key: copyKey(from), sha1 };
+  return { sha1 };
 }
 
 /**
@@ -247,7 +247,7 @@ function configMismatches(
   const fits = from.epoch === 0 ? own === null : own?.container === name && own.epoch === from.epoch;
   return [
     ...(other === null ? [] : [other]),
-    ...(fits ? [] : [`its notes don't say that it is epoch ${from.epoch} of ${name}`]),
+    ...(fits ? [] : [`its notes do not identify it as generation ${from.epoch} of ${name}`]),
   ];
 }
 
@@ -257,7 +257,7 @@ async function replicatedVmids(api: PveApi, { signal }: OperationContext): Promi
     return jobs.flatMap(({ vmid, enabled }) => (enabled ? [vmid] : []));
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
-    throw new BlockedError(`whether it is replicated can't be read: ${messageOf(error)}`, { cause: error });
+    throw new BlockedError(`cannot read the replication jobs: ${messageOf(error)}`, { cause: error });
   }
 }
 

@@ -51,7 +51,7 @@ export function orphanFinding(
   const text = orphanText(orphan, copies);
   const manual = orphanAdvice(orphan, copies);
   const policy = orphanPolicy(context.inventory.clusters[view.cluster], node);
-  if (policy === 'tell') return { container: guest.name, text: `${text}: ${manual}`, act: null };
+  if (policy === 'tell') return { container: guest.name, text: `${text}; ${manual}`, act: null };
   const problem =
     orphanStopProblem({ guest, orphan, view, copies, way: policy }) ??
     (policy === 'reboot' ? whyNoReboot(context, { observation, cluster: view.cluster, node }) : null) ??
@@ -59,18 +59,18 @@ export function orphanFinding(
   if (problem !== null)
     return {
       container: guest.name,
-      text: `${text}; it is not ended (orphans: ${policy}), because ${problem}: ${manual}`,
+      text: `${text}; ProxWarden cannot stop it (orphans: ${policy}) because ${problem}; ${manual}`,
       act: null,
     };
-  const what = policy === 'stop' ? 'it is ended by lxc-stop' : `${node} is rebooted`;
+  const what = policy === 'stop' ? 'it will be stopped with lxc-stop' : `${node} will be rebooted`;
   return {
     container: guest.name,
-    text: `${text}: ${what}`,
+    text: `${text}; ${what}`,
     act: (c) =>
       runReconcileOperation(
         c,
         guest,
-        `${policy === 'stop' ? 'end' : `reboot ${node} to end`} the orphan ${guestLabel(orphan)} on ${node}`,
+        `${policy === 'stop' ? 'stop' : `reboot ${node} to stop`} the orphan ${guestLabel(orphan)} on ${node}`,
         () => [stopOrphanStep(guest, orphan, view.cluster, policy)],
       ),
     // A reboot stops more than the orphan, so it waits until a pause ends.
@@ -103,7 +103,7 @@ function whyNoReboot(
           (at) => at?.cluster === cluster && at.node === node,
         ),
     );
-  return needs === undefined ? null : `${needs.id} (${needs.container}) is at work on ${node}`;
+  return needs === undefined ? null : `operation ${needs.id} of ${needs.container} is using ${node}`;
 }
 
 /**
@@ -140,9 +140,9 @@ function stopOrphanStep(
       // Observe again: the apparent orphan may have been a migration, or someone may have stopped it already.
       const observation = await observeGuestFresh(c, guest, { backups: false });
       const view = observation.clusters[cluster];
-      if (view === undefined) throw new BlockedError(`cluster ${cluster} can't be seen`);
+      if (view === undefined) throw new BlockedError(`cluster ${cluster} is unreachable`);
       if (!orphansOf(guest, view).some((o) => o.node === node && o.vmid === vmid))
-        return `${guestLabel(orphan)} does not run without a config on ${node} any more`;
+        return { note: `${guestLabel(orphan)} is no longer an orphan on ${node}`, result: 'skipped' };
       const copies = copiesOf(guest, observation, c.state.read().containers[guest.name]);
       const problem =
         orphanStopProblem({ guest, orphan, view, copies, way: policy }) ??
@@ -151,10 +151,10 @@ function stopOrphanStep(
       c.operations.assertLease(c.op);
       if (policy === 'reboot') {
         await reboot(c, api, orphan);
-        return `${node} has been asked to reboot: the next run sees in its netstat whether ${guestLabel(orphan)} is gone`;
+        return `requested a reboot of ${node}; the next run checks its netstat to see whether ${guestLabel(orphan)} is gone`;
       }
       await stop(c, api, orphan);
-      return `${guestLabel(orphan)} on ${node} is ended: netstat there shows no interface of it`;
+      return `${guestLabel(orphan)} on ${node} is stopped (the node's netstat no longer lists its interfaces)`;
     },
   };
 }
@@ -183,7 +183,7 @@ async function stop(context: OperationContext, api: PveApi, { node, vmid, type }
   });
   if (ended === null)
     throw new FailedError(
-      `${guestLabel({ vmid, type })} still runs on ${node}${cause === undefined ? '' : `: ${messageOf(cause)}`}`,
+      `${guestLabel({ vmid, type })} is still running on ${node}${cause === undefined ? '' : `: ${messageOf(cause)}`}`,
       { cause },
     );
 }

@@ -29,18 +29,18 @@ export function partialRestoreFinding(
   { remains, detail, op }: { remains: AbandonedCopy; detail: GuestDetail; op: Operation | undefined },
 ): ReconcileFinding {
   const key = copyName(remains, guest.cluster);
-  const what = `${key} is left over from the restore of ${remains.operation ?? '?'}, which was cut short`;
+  const what = `${key} is left over from the interrupted restore of ${remains.operation ?? '?'}`;
   if (hasOwnVmid({ guest }, remains)) return placeholderFinding(guest, { remains, detail, what });
   const isOwnVmid = remains.vmid === guest.vmid;
   const hasShell = (inventory.clusters[remains.cluster]?.shell ?? null) !== null;
   const canDelete = isBareVm(detail) || (hasShell && detail.lock === 'create');
   if (op === undefined || isOwnVmid || !canDelete || remains.unproven === true)
-    return { container: guest.name, text: `${what}: ${deletionAdvice(detail, isOwnVmid)}`, act: null };
+    return { container: guest.name, text: `${what}; ${deletionAdvice(detail, isOwnVmid)}`, act: null };
   return {
     container: guest.name,
-    text: `${what}: it is deleted`,
+    text: `${what}; it will be deleted`,
     act: (context) =>
-      runReconcileOperation(context, guest, `delete what is left of ${key}`, () => [
+      runReconcileOperation(context, guest, `delete the partial restore ${key}`, () => [
         { name: 'delete', run: (c, r) => deletePartialRestore(c, r, remains, op) },
       ]),
   };
@@ -53,21 +53,21 @@ function placeholderFinding(
 ): ReconcileFinding {
   const toFinding = (advice: string): ReconcileFinding => ({
     container: guest.name,
-    text: `${what}: ${advice}`,
+    text: `${what}; ${advice}`,
     act: null,
   });
   if (detail.lock !== null)
     return toFinding(
-      `when no restore of it runs any more, run \`${guestCommand(detail, 'unlock')}\` on ${detail.node}; do not delete it, because its permissions would go with it`,
+      `once no restore of it is running, run \`${guestCommand(detail, 'unlock')}\` on ${detail.node}; do not delete it, because its permissions would be deleted too`,
     );
   if (!isHalfRestored(detail)) return toFinding(deletionAdvice(detail, true));
   return {
-    ...toFinding('it is marked as retired'),
+    ...toFinding('it will be marked as retired'),
     act: (context) =>
       runReconcileOperation(
         context,
         guest,
-        `retire what is left of ${copyName(remains, guest.cluster)}`,
+        `retire the partial restore ${copyName(remains, guest.cluster)}`,
         () => [{ name: 'keep its vmid', run: (c) => keepPartialAsPlaceholder(c, remains) }],
       ),
   };
@@ -86,17 +86,20 @@ async function deletePartialRestore(
   const { cluster, node, vmid, type } = remains;
   const api = await quorateApi(context, cluster);
   const there = await readCopy(context, api, remains);
-  if (there === null) return `there is no ${guestLabel(remains)}`;
+  if (there === null) return { note: `${guestLabel(remains)} no longer exists`, result: 'skipped' };
   const restore = await ownRestoreStatus({ ...context, op }, remains, there);
-  if (restore === 'running') throw new BlockedError(`its restore is still running on ${node}`);
+  if (restore === 'running')
+    throw new BlockedError(`the restore of ${guestLabel(remains)} is still running on ${node}`);
   if (restore !== 'interrupted') {
     await recordAttempt(context, { ...remains, unproven: true });
-    throw new BlockedError(`it stays, because its newest task on ${node} is not that restore`);
+    throw new BlockedError(
+      `${guestLabel(remains)} was not deleted, because its latest task on ${node} is not the interrupted restore`,
+    );
   }
   const shell = context.inventory.clusters[cluster]?.shell ?? null;
   if (shell === null || isBareVm(there)) return removePartialVm(context, record, remains);
   await runDiscardCommand(context, api, { shell, node, vmid, type });
-  return `${guestLabel(remains)} on ${node} is deleted`;
+  return `deleted ${guestLabel(remains)} on ${node}`;
 }
 
 /** A copy on a node that was removed with `pvecm delnode`. Its config stays, and no API call can delete it. */
@@ -104,7 +107,7 @@ export function removedNodeFinding(guest: ProtectedGuest, copy: AbandonedCopy): 
   const { node } = copy;
   return {
     container: guest.name,
-    text: `${copyName(copy, guest.cluster)} is left over from ${copy.operation ?? '?'}, and ${node} is no longer in the cluster: make sure that ${node} stays off, then run \`rm /etc/pve/${configPath(node, copy)}\` on another node`,
+    text: `${copyName(copy, guest.cluster)} is left over from ${copy.operation ?? '?'}, and ${node} is no longer in the cluster; make sure that ${node} stays powered off, then run \`rm /etc/pve/${configPath(node, copy)}\` on another node`,
     act: null,
   };
 }

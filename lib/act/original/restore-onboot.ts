@@ -36,12 +36,12 @@ export async function restoreOnbootByShell(
       note: after,
     });
     return after === null
-      ? `${guestLabel(original)} on ${node} has its onboot=${Number(before.note.was)} back`
-      : `${guestLabel(original)} on ${node} keeps onboot=0 for ${after.by.join(', ')}`;
+      ? `${guestLabel(original)} on ${node} has onboot=${Number(before.note.was)} again`
+      : `${guestLabel(original)} on ${node} keeps onboot=0 because of ${after.by.join(', ')}`;
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
     // `reconcile` finds the note later (leftovers.ts).
-    return `${guestLabel(original)} gets its onboot back, and is started, when ${node} is back (${messageOf(error)})`;
+    return `the onboot setting of ${guestLabel(original)} will be restored, and the guest started, when ${node} is back online (${messageOf(error)})`;
   }
 }
 
@@ -65,17 +65,17 @@ export async function restoreOnbootByApi(
     const description = withOnbootNote(detail.description, after);
     if (after !== null) {
       await setConfig(context, api, current, { description });
-      return `${guestLabel(current)} on ${node} keeps onboot=0 for ${after.by.join(', ')}`;
+      return `${guestLabel(current)} on ${node} keeps onboot=0 because of ${after.by.join(', ')}`;
     }
     await setConfig(context, api, current, { description, onboot: note.was });
     if (!note.was) return `${guestLabel(current)} on ${node} had onboot=0 before, and keeps it`;
   }
-  const message = `${guestLabel(current)} on ${node} has its onboot=1 back`;
+  const message = `${guestLabel(current)} on ${node} has onboot=1 again`;
   try {
     return `${message}; ${await startCurrentCopy(context, record, api, { copy: current, ranHere: false })}`;
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
-    return `${message}; the next runs see to its start (${messageOf(error)})`;
+    return `${message}; a later run will start it (${messageOf(error)})`;
   }
 }
 
@@ -99,7 +99,7 @@ export async function startUnguarded(
     return await startCurrentCopy(context, record, api, { copy: original, ranHere: false });
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
-    return `the next runs see to the start of ${guestLabel(original)} (${messageOf(error)})`;
+    return `a later run will start ${guestLabel(original)} (${messageOf(error)})`;
   }
 }
 

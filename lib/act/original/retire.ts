@@ -86,7 +86,7 @@ export async function guardOriginal(
     rethrowUnlessStepFailed(error, context.signal);
     if (!accepted) throw error;
     return warning(
-      `${guestLabel(original)} may start when ${original.node} returns, which the inventory accepts; ProxWarden could not set a guard all the same (${messageOf(error)})`,
+      `cannot set an autostart block (${messageOf(error)}); ${guestLabel(original)} may start when ${original.node} recovers, a risk that the inventory accepts`,
     );
   }
 }
@@ -107,7 +107,7 @@ export async function guardSuperseded(
   // A copy that is still in the phase `restored` has no autostart.
   for (const old of seen.superseded.filter((copy) => copy.phase !== 'restored' && isMeant(copy))) {
     const view = observation.clusters[old.cluster];
-    if (view === undefined) throw new FailedError(`cluster ${old.cluster} can't be seen`);
+    if (view === undefined) throw new FailedError(`cluster ${old.cluster} is unreachable`);
     if (apiResponds(view, old.node)) continue;
     if (isGuardInPlace(view, old.node, old.vmid)) continue;
     const { retire, gate, settled } = decideRetirement(guest, old, view, false, state.read());
@@ -117,7 +117,7 @@ export async function guardSuperseded(
     } else if (!settled) throw new BlockedError(gate.evidence, { hint: gate.flip ?? undefined });
   }
   const [first] = message;
-  if (first === undefined) return 'no older copy needs a guard';
+  if (first === undefined) return { note: 'no old copy needs an autostart block', result: 'skipped' };
   const note = message.map((stepNote) => notedAs(stepNote).note).join('; ');
   return typeof first === 'string' ? note : { ...first, note };
 }

@@ -25,9 +25,11 @@ import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import { homeOf } from '../../decide/copies/home.ts';
 import type { OldCopy } from '../../model/events.ts';
 import { runsWithoutConfig } from '../../decide/copies/outdated-view.ts';
+import { notedAs, type StepNote } from '../../model/step-note.ts';
 
 const POLL_INTERVAL_MS = 1_000;
 const STARTING_MS = 30_000;
+const NO_BLOCK: StepNote = { note: 'no autostart block', result: 'skipped' };
 
 /** The finding about an older copy, including what an interrupted backup has left on it. */
 export function olderCopyFinding(
@@ -69,21 +71,21 @@ export function returnedCopyFinding(
   const guard = findGuard(view, old);
   const todo = requiredActions(detail, guard);
   if (todo.length === 0) return null;
-  const what = `the older ${copyName(old, guest.cluster)} is back (${copyName(current, guest.cluster)} has taken over)`;
+  const what = `${copyName(old, guest.cluster)} is an old copy (superseded by ${copyName(current, guest.cluster)})`;
   const isSaved = view.backupLocks?.some(
     ({ node, vmid, cut }) => node === old.node && vmid === old.vmid && !cut,
   );
   if (isSaved === true)
     return {
       container: guest.name,
-      text: `${what}, and a backup of it is being made: it is kept down when that is over`,
+      text: `${what} and is being backed up; ProxWarden will keep it stopped once the backup has finished`,
       act: null,
     };
   // The API can neither stop nor change a locked guest, nor remove the lock.
   if (detail.lock !== null && !unlock)
     return {
       container: guest.name,
-      text: `${what}, it is ${detail.status ?? 'of unknown state'} and locked (${detail.lock}): on ${old.node}, \`${guestCommand(old, 'unlock')}\`, then it is kept down`,
+      text: `${what} and is locked (${detail.lock}, status ${detail.status ?? 'unknown'}); run \`${guestCommand(old, 'unlock')}\` on ${old.node} so that ProxWarden can keep it stopped`,
       act: null,
     };
   const home = homeOf(guest, copies, observation);
@@ -97,7 +99,7 @@ export function returnedCopyFinding(
   };
   return {
     container: guest.name,
-    text: `${what}: ${[...(unlock ? ['it is unlocked'] : []), ...todo].join(', ')}`,
+    text: `${what}${runningText(detail, guard)}; planned action: ${[...(unlock ? ['unlock it'] : []), ...todo].join(', ')}`,
     // Starting a guarded guest becomes a request to the HA manager, which then keeps the guest running (PROXMOX.md,
     // “Keep a dead node’s container from starting”).
     loud: detail.status === 'running' || isHaStartRequested(guard?.entry),
@@ -106,16 +108,19 @@ export function returnedCopyFinding(
   };
 }
 
+function runningText(detail: GuestDetail, guard: GuardParts | null): string {
+  if (isHaStartRequested(guard?.entry))
+    return ' and was started despite its autostart block, so the HA manager now keeps it running';
+  return detail.status === 'running' ? ' and is running' : '';
+}
+
 function requiredActions(detail: GuestDetail, guard: GuardParts | null): string[] {
   return [
-    ...(isHaStartRequested(guard?.entry)
-      ? ['somebody has started it in spite of its guard, and the HA manager now wants it to run']
-      : []),
-    ...(detail.status === 'running' ? ['it runs and is stopped at once'] : []),
-    ...(detail.onboot ? ['onboot goes off'] : []),
-    ...(guard === null ? [] : ['its guard is removed']),
+    ...(detail.status === 'running' ? ['stop it immediately'] : []),
+    ...(detail.onboot ? ['set onboot=0'] : []),
+    ...(guard === null ? [] : ['remove its autostart block']),
     ...(detail.status !== 'running' && !detail.onboot && guard === null && !isRetired(detail)
-      ? ['it is marked as retired']
+      ? ['mark it as retired']
       : []),
   ];
 }
@@ -135,12 +140,12 @@ async function keepStopped(
       container: guest.name,
       title: `${guest.name} is running twice`,
       urgent: true,
-      text: `${copyName(old, guest.cluster)} started beside ${copyName(current, guest.cluster)} (split-brain), and is being stopped. Data that clients wrote to it is not in the current copy.`,
+      text: `${copyName(old, guest.cluster)} is running alongside ${copyName(current, guest.cluster)} (split-brain) and is being stopped. Data that clients wrote to it is not in the current copy.`,
     });
   return runReconcileOperation(
     context,
     guest,
-    `keep ${copyName(old, guest.cluster)} down`,
+    `keep ${copyName(old, guest.cluster)} stopped`,
     () => [
       ...(unlock ? [{ name: 'unlock', run: (c: OperationContext) => removeBackupLock(c, old) }] : []),
       ...keepStoppedSteps(old, current),
@@ -168,20 +173,20 @@ export function keepStoppedSteps(old: Copy, current: Copy): Step[] {
  * Removes the guard of a copy that is running, or that the HA manager is about to start. Sets onboot=0 first, because
  * until then only the guard keeps the copy stopped if its node reboots.
  */
-async function removeGuardBeforeStop(context: OperationContext, old: Copy): Promise<string> {
+async function removeGuardBeforeStop(context: OperationContext, old: Copy): Promise<StepNote> {
   const { signal } = context;
   const api = await quorateApi(context, old.cluster);
   const detail = await api.guestDetail(old.node, old.vmid, { signal });
   const entry = (await api.haResources({ signal })).find((e) => isHaSidOf(e.sid, old.vmid));
   if (detail.status !== 'running' && !isHaStartRequested(entry))
-    return 'not needed, the original is not running';
-  if (entry === undefined) return 'there is none';
+    return { note: `${guestLabel(old)} is not running`, result: 'skipped' };
+  if (entry === undefined) return NO_BLOCK;
   if (detail.onboot) await setConfig(context, api, old, { onboot: false });
-  return (await removeGuard(context, api, old)) ? 'removed, so that the stop takes effect' : 'there is none';
+  return (await removeGuard(context, api, old)) ? 'removed, so that the stop takes effect' : NO_BLOCK;
 }
 
 /** Stops the copy, after waiting for any start in progress (autostart, the HA manager). */
-async function stopReturned(context: OperationContext, record: StepRecord, old: Copy): Promise<string> {
+async function stopReturned(context: OperationContext, record: StepRecord, old: Copy): Promise<StepNote> {
   const { runtime, signal } = context;
   const api = await quorateApi(context, old.cluster);
   const until = runtime.clock.now() + STARTING_MS;
@@ -190,7 +195,8 @@ async function stopReturned(context: OperationContext, record: StepRecord, old: 
     if (starting === undefined || runtime.clock.now() >= until) break;
     await runtime.clock.sleep(POLL_INTERVAL_MS, signal);
   }
-  return stopSource(context, record, { from: old, hard: true });
+  const stopped = await stopSource(context, record, { from: old, hard: true });
+  return record.task === null ? { note: notedAs(stopped).note, result: 'skipped' } : stopped;
 }
 
 async function markRetired(context: OperationContext, old: Copy, current: Copy): Promise<string> {
@@ -216,15 +222,16 @@ async function assertOnbootOff(context: OperationContext, old: Copy): Promise<st
  * Disarms the node's watchdog, which a guard may have armed: in a two-node cluster it would reset the surviving node.
  * Otherwise it disarms automatically after ten minutes.
  */
-async function disarmNodeWatchdog(context: OperationContext, { cluster, node }: Copy): Promise<string> {
-  if (!(await armedNodes(context, cluster)).includes(node)) return `that of ${node} is not armed`;
+async function disarmNodeWatchdog(context: OperationContext, { cluster, node }: Copy): Promise<StepNote> {
+  if (!(await armedNodes(context, cluster)).includes(node))
+    return { note: `the watchdog of ${node} is not armed`, result: 'skipped' };
   const why = await disarmWatchdog(context, { cluster, node });
   return why === null
-    ? `that of ${node} is closed again`
-    : `that of ${node} stays armed for some ten minutes: ${why}`;
+    ? `disarmed the watchdog of ${node}`
+    : `the watchdog of ${node} stays armed for about ten minutes (${why})`;
 }
 
-async function dropGuard(context: OperationContext, old: Copy): Promise<string> {
+async function dropGuard(context: OperationContext, old: Copy): Promise<StepNote> {
   const api = await quorateApi(context, old.cluster);
-  return (await removeGuard(context, api, old)) ? 'removed' : 'there is none';
+  return (await removeGuard(context, api, old)) ? 'removed' : NO_BLOCK;
 }

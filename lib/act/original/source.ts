@@ -52,12 +52,12 @@ export async function stopSource(
   if (!hard) op.data.weStopped = true;
   const switchedOff = (why: string): Promise<string> => {
     record.task = null;
-    const text = `${guestLabel(from)}: ${why}, so it is switched off`;
+    const text = `powering off ${guestLabel(from)} because ${why}`;
     context.reporter.report({ kind: 'note', level: 'warn', container: op.container, text });
     return stopSource(context, record, { from, hard: true });
   };
   if (!hard && before.standstill === 'no-room' && record.task === null)
-    return switchedOff(`it stands still, since ${fullStorageText(before)} has no room left`);
+    return switchedOff(`it is frozen (${fullStorageText(before)} is full)`);
   try {
     await runTask(context, record, {
       cluster,
@@ -83,10 +83,10 @@ export async function stopSource(
           (before.standstill === 'silent' &&
             anyServiceResponse(context.guest, await probeOnce(context)) === null))
       )
-        return switchedOff('its QEMU does not answer');
+        return switchedOff('its QEMU process does not respond');
       if (hangs) {
         await waitUntilVmIdle(context, cluster, before);
-        return switchedOff('its system does not shut down');
+        return switchedOff('its operating system does not shut down');
       }
     }
     if (now.status !== 'stopped') throw error;
@@ -94,7 +94,7 @@ export async function stopSource(
   const after = await api.guestDetail(node, vmid, { signal });
   if (after.status !== 'stopped')
     throw new FailedError(
-      `${guestLabel(from)} on ${node} is ${after.status ?? 'of unknown state'} after it was stopped`,
+      `${guestLabel(from)} on ${node} is ${after.status ?? 'in an unknown state'} after the stop`,
     );
   // Start the checks now, so that they run during the backup and the restore.
   if (context.silences !== undefined) prestartChecks(context.guest, context.runtime, context.silences);
@@ -122,7 +122,7 @@ export async function stopToMove(
     const responds = await apis.get(target.cluster)?.nodeAnswers(target.node, { signal, timeoutMs: 3_000 });
     if (responds !== true)
       throw new BlockedError(
-        `${guestLabel(from)} on ${from.node} is not stopped, because ${targetLabel(target, from.cluster)}, where it was to go, does not answer any more`,
+        `${guestLabel(from)} on ${from.node} was not stopped, because the target node ${targetLabel(target, from.cluster)} no longer responds`,
       );
   }
   try {
@@ -140,11 +140,11 @@ export async function assertStillStopped(context: OperationContext, action: Fail
   const detail = await api.guestDetail(node, vmid, { signal });
   if (detail.status !== 'stopped')
     throw new BlockedError(
-      `${guestLabel(action.from)} on ${node} is ${detail.status ?? 'of unknown state'}, and a stopped one was to be moved`,
+      `${guestLabel(action.from)} on ${node} is ${detail.status ?? 'in an unknown state'}, but the move was planned for a stopped guest`,
     );
   // Keep the first value: once the source is retired, its onboot is the one that we set.
   op.data.onboot ??= detail.onboot;
-  return `${guestLabel(action.from)} on ${node} is stopped, and so will be its copy`;
+  return `${guestLabel(action.from)} on ${node} is stopped, so its copy will stay stopped`;
 }
 
 /** Backs the stopped source up (mode stop) and sets `data.volid` to exactly that backup. */
@@ -173,13 +173,13 @@ export async function backUpSource(
   } catch (error) {
     if (isBackupBusyError(error))
       throw new BlockedError(
-        `${node} had begun another backup by then, which ${guestLabel(action.from)} does not wait for${action.mode === 'automatic' ? '' : ': ask for the move again, and it waits before the stop'}`,
+        `another backup started on ${node} in the meantime, and ${guestLabel(action.from)} is not kept stopped to wait for it${action.mode === 'automatic' ? '' : '; repeat the move, which then waits for that backup before stopping the guest'}`,
         { cause: error },
       );
     throw await withLastBackupAdvice(context, action, error, 'backup');
   }
-  const but = context.guest.failover.acceptLoss.length > 0 ? ' but what the inventory accepts' : '';
-  return `${op.data.volid}, nothing is lost${but}`;
+  const but = context.guest.failover.acceptLoss.length > 0 ? ' except what failover.acceptLoss allows' : '';
+  return `${op.data.volid}, no data loss${but}`;
 }
 
 /** Reverts the source's retirement, and restarts it if ProxWarden stopped it. Rule 1 applies here too. */
@@ -193,7 +193,7 @@ export async function restartSource(
   const api = await quorateApi(context, cluster);
   const sentence = `the failover ${op.id} of ${op.container} was undone; this is the current copy.`;
   await unretire(context, api, action.from, { onboot: op.data.onboot, sentence });
-  if (!op.data.weStopped) return `${guestLabel(action.from)} on ${node} is as it was`;
+  if (!op.data.weStopped) return `${guestLabel(action.from)} on ${node} is back in its previous state`;
   const copy = await reinstateOriginal(context, api, action);
   await blockOlderCopies(context, copy);
   return startCurrentCopy(context, record, api, { copy, ranHere: true });
@@ -212,7 +212,7 @@ export async function startCurrentCopy(
   const { guest, signal } = context;
   const { cluster, node, vmid } = copy;
   const before = await api.guestDetail(node, vmid, { signal });
-  if (before.status === 'running') return `${guestLabel(copy)} runs on ${node}`;
+  if (before.status === 'running') return `${guestLabel(copy)} is running on ${node}`;
   try {
     await runTask(context, record, {
       cluster,
@@ -232,7 +232,7 @@ export async function startCurrentCopy(
     // Someone may have started it first, which is the intended result.
     const now = await api.guestDetail(node, vmid, { signal });
     if (now.status !== 'running') throw error;
-    return `${guestLabel(copy)} runs on ${node}`;
+    return `${guestLabel(copy)} is running on ${node}`;
   }
-  return `${guestLabel(copy)} is started again on ${node}`;
+  return `started ${guestLabel(copy)} on ${node} again`;
 }

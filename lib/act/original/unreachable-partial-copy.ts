@@ -52,10 +52,10 @@ export function keptStoppedFinding(
   if (detailOfCopy(observation, current)?.status !== 'stopped' || findGuard(view, current) === null)
     return null;
   const { node } = current;
-  const what = `${copyName(current, guest.cluster)} stays down, although ${node} is back: ${partial.node} died while ${partial.operation ?? 'another run'} restored ${guestLabel(partial)} there`;
+  const what = `${copyName(current, guest.cluster)} is kept stopped although ${node} is back online, because ${partial.node} failed while ${partial.operation ?? 'another run'} was restoring ${guestLabel(partial)} on it`;
   const todo = isOperationAbandoned(context, partial)
-    ? `it starts once ${partial.node} is back or proven off: ${powerOffHint(context, guest, partial, observation)}`
-    : `if no other runner is at it, on ${node}: \`ha-manager remove ${haSid(current)}\`, \`${guestCommand(current, 'start')}\``;
+    ? `the guest starts once ${partial.node} is back online or fenced; ${powerOffHint(context, guest, partial, observation)}`
+    : `if no other ProxWarden host is working on this guest, run \`ha-manager remove ${haSid(current)}\` and \`${guestCommand(current, 'start')}\` on ${node}`;
   return { container: guest.name, text: `${what}; ${todo}`, act: null };
 }
 
@@ -88,6 +88,6 @@ function powerOffHint(
 ): string {
   const { node } = partial;
   return fencesOf(context.inventory, partial).some(({ driver }) => driver !== 'manual')
-    ? `\`proxwarden fence off ${node} --yes ${node}\``
-    : (proofAt(context, guest, partial, observation).raise[0] ?? `bring ${node} back`);
+    ? `run \`proxwarden fence off ${node} --yes ${node}\``
+    : (proofAt(context, guest, partial, observation).raise[0] ?? `bring ${node} back online`);
 }

@@ -119,7 +119,7 @@ export async function applyObservation(
     }
   });
   for (const { container, text } of ended) reporter.report({ kind: 'brake', container, text });
-  if (before.lastRunAt === null && after.lastRunAt !== null) reportAdoptedCopies(context, after);
+  if (before.lastRunAt === null && after.lastRunAt !== null) reportAdoptedCopies(context, before, after);
   for (const [name, record] of Object.entries(after.containers)) {
     if (observation.probes[name] === undefined) continue;
     reportKindChange(context, name, before.containers[name], record);
@@ -138,7 +138,7 @@ export async function applyObservation(
       kind: 'note',
       level: 'warn',
       container: null,
-      text: `ProxWarden has not seen your services for ${formatSince(after.inconclusive.since, now)}: see to the network of the machine that it runs on`,
+      text: `health checks have been inconclusive for all guests for ${formatSince(after.inconclusive.since, now)}; check the network of the ProxWarden host`,
     });
     return state.update((s) => {
       if (s.inconclusive !== null) s.inconclusive.told = true;
@@ -169,17 +169,31 @@ function recordClusters(s: State, inventory: Inventory, observation: Observation
   }
 }
 
-/** Warns if this host's first run finds copies: another host created them, or the state was lost. */
-function reportAdoptedCopies({ reporter, state }: ActContext, { containers }: State): void {
-  const adopted = Object.entries(containers).flatMap(([name, { current }]) =>
-    current === null || current.epoch === 0 ? [] : [`${name}: ${copyName(current)}`],
+/** Warns if the first run finds copies that this state cannot account for: another host created them, or a state was lost. */
+function reportAdoptedCopies({ reporter, state, operations }: ActContext, before: State, after: State): void {
+  const copies = Object.entries(after.containers).flatMap(([name, { current }]) =>
+    current === null || current.epoch === 0 ? [] : [{ name, current }],
   );
+  if (copies.length === 0) return;
+  // A manual failover or restore may precede the first run. If it replaced the original, this state has the full history.
+  const journals = operations.list().operations;
+  const adopted = copies
+    .filter(
+      ({ name, current }) =>
+        before.containers[name] === undefined ||
+        !journals.some(
+          ({ id, container, action }) =>
+            container === name &&
+            (action?.from.epoch === 0 || (id === current.operation && current.epoch === 1)),
+        ),
+    )
+    .map(({ name, current }) => `${name} as ${copyName(current)}`);
   if (adopted.length > 0)
     reporter.report({
       kind: 'note',
       level: 'warn',
       container: null,
-      text: `the state folder ${state.dir} is new, and there are copies that failovers have made (${adopted.join(', ')}): they are adopted. If a state was lost, so are its pause, maintenance and errors; if it is elsewhere, name it with --state`,
+      text: `the state directory ${state.dir} has no record of earlier failovers; adopting their copies (${adopted.join(', ')}). If the previous state was lost, so were its pause, maintenance and error states; if it is in another directory, specify that with --state`,
     });
 }
 
