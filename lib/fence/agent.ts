@@ -39,7 +39,7 @@ export function createAgentFence(config: AgentFence, runtime: Pick<Runtime, 'env
     const result = await runAgent(wantedPower, signal);
     if (result.exitCode !== 0)
       throw new FailedError(
-        `${config.agent} does not switch ${wantedPower}: ${lastOutputLine(result)}${installHint(config.agent, result)}`,
+        `${config.agent} failed to power ${wantedPower} the node: ${lastOutputLine(result)}${installHint(config.agent, result)}`,
       );
   }
 
@@ -75,5 +75,5 @@ function lastOutputLine({ exitCode, stdout, stderr, failure }: ExecResult): stri
 }
 
 function installHint(agent: string, { notFound }: ExecResult): string {
-  return notFound === true ? ` (is ${agent} installed? apt install fence-agents)` : '';
+  return notFound === true ? ` (to install ${agent}, run \`apt install fence-agents\`)` : '';
 }

@@ -19,11 +19,11 @@ export function createHttpFence(config: HttpFence, runtime: PlugRuntime): PowerS
       plug.status(async (inner) => {
         const text = await plug.call(config.status, inner);
         const value = fieldOf(text, field);
-        if (value === undefined) return { power: 'unknown', detail: `its answer has no field ${field}` };
+        if (value === undefined) return { power: 'unknown', detail: `the response has no field ${field}` };
         const detail = `${field}=${plainText(String(value))}`;
         if (value !== off && UNKNOWN_STATES.has(value)) return { power: 'unknown', detail };
         if (fieldOf(text, 'attributes.assumed_state') === true)
-          return { power: 'unknown', detail: `${detail}, which Home Assistant only assumes` };
+          return { power: 'unknown', detail: `${detail}, but Home Assistant marks this as an assumed state` };
         return { power: value === off ? 'off' : 'on', detail };
       }, signal),
     off: (signal) => plug.command(config.off, signal),

@@ -63,14 +63,15 @@ export function createPlug(config: HttpFence, runtime: PlugRuntime): Plug {
           ...login,
           cnonce: runtime.randomHex(8),
         });
-        if (digestHeader === null) throw new FailedError('it asks for a login of another kind than digest');
+        if (digestHeader === null)
+          throw new FailedError('the plug requires an authentication method other than digest');
         answer = await readResponse(send(digestHeader, inner));
       }
       if (answer.status === 401) throw new FailedError(`${unauthorizedText(config, login)} (401)`);
-      if (answer.status >= 300) throw new FailedError(`it answers ${answer.status}`);
+      if (answer.status >= 300) throw new FailedError(`HTTP status ${answer.status}`);
       return answer.text;
     });
-    return waitingFor(`the plug at ${url.host} to answer`, responseText);
+    return waitingFor(`the plug at ${url.host} to respond`, responseText);
   }
 
   return {
@@ -81,7 +82,7 @@ export function createPlug(config: HttpFence, runtime: PlugRuntime): Plug {
       } catch (error) {
         if (signal?.aborted === true) throw error;
         throw new FailedError(
-          `the plug at ${new URL(what.url).host} does not take the order: ${messageOf(error)}`,
+          `the plug at ${new URL(what.url).host} did not accept the command: ${messageOf(error)}`,
           { cause: error },
         );
       }
@@ -115,9 +116,9 @@ async function refererOf(url: URL): Promise<string> {
 }
 
 function unauthorizedText({ token, headers }: HttpFence, login: PlugLogin | null): string {
-  if (login !== null) return `it refuses user ${login.user}`;
-  if (token !== undefined) return 'it refuses the token';
-  return headers === undefined ? 'it wants a password' : 'it refuses what the headers say';
+  if (login !== null) return `authentication failed for user ${login.user}`;
+  if (token !== undefined) return 'the token was rejected';
+  return headers === undefined ? 'a password is required' : 'the credentials in the headers were rejected';
 }
 
 type Send = (authorization: string | null, signal: AbortSignal) => Promise<Dispatcher.ResponseData>;
@@ -127,7 +128,7 @@ async function readResponse(request: ReturnType<Send>) {
   let text = '';
   for await (const chunk of response.body) {
     text += String(chunk);
-    if (text.length > BODY_MAX) throw new FailedError('the answer is too long for a plug');
+    if (text.length > BODY_MAX) throw new FailedError('the response is too large for a plug');
   }
   return { status: response.statusCode, headers: response.headers, text };
 }

@@ -63,7 +63,7 @@ export function createRedfishFence(
       let text = '';
       for await (const chunk of response.body) {
         text += String(chunk);
-        if (text.length > BODY_MAX) throw new FailedError('the answer is too long');
+        if (text.length > BODY_MAX) throw new FailedError('the response is too large');
       }
       const { statusCode: status, headers } = response;
       // A command follows a redirect only if the status means "not executed, repeat the request there" (RFC 9110,
@@ -73,14 +73,14 @@ export function createRedfishFence(
         continue;
       }
       if (status === 401 || status === 403)
-        throw new FailedError(`it refuses user ${config.user} (${status})`);
+        throw new FailedError(`access denied for user ${config.user} (${status})`);
       if (status >= 300)
         throw new (status === 404 ? NotFoundError : FailedError)(
-          `it answers ${status} to ${plainText(to, 300)}`,
+          `HTTP status ${status} for ${plainText(to, 300)}`,
         );
       return text;
     }
-    throw new FailedError(`it sends ${path} on and on to other addresses`);
+    throw new FailedError(`too many redirects for ${path}`);
   }
 
   /** The controller's machines. Their list is nearly always at the standard path; trying that first saves a request. */
@@ -96,7 +96,7 @@ export function createRedfishFence(
     }
     const { Members: listed, 'Members@odata.count': count = 0 } = parseResponse(Collection, text, path);
     if (count > listed.length && config.system === undefined)
-      throw new FailedError(`it knows ${count} machines: name one with \`system\``);
+      throw new FailedError(`the controller manages ${count} systems; select one with \`system\``);
     return listed.map((member) => member['@odata.id']);
   }
 
@@ -110,10 +110,10 @@ export function createRedfishFence(
     if (system === undefined) {
       const all = await listSystems(signal);
       const [only, second] = all;
-      if (only === undefined) throw new FailedError('it knows no machine');
+      if (only === undefined) throw new FailedError('the controller lists no systems');
       if (second !== undefined)
         throw new FailedError(
-          `it knows ${all.length} machines: name one with \`system\` (${plainText(all.map(idOf).join(', '))})`,
+          `the controller manages ${all.length} systems; select one with \`system\` (${plainText(all.map(idOf).join(', '))})`,
         );
       return read(sameHostPath(only));
     }
@@ -125,7 +125,7 @@ export function createRedfishFence(
       const [found, second] = all.filter((path) => idOf(path) === system);
       if (found === undefined || second !== undefined)
         throw new FailedError(
-          `it knows no machine ${system}${all.length === 0 ? '' : `, but ${plainText(all.map(idOf).join(', '))}`}`,
+          `the controller has no system ${system}${all.length === 0 ? '' : ` (available: ${plainText(all.map(idOf).join(', '))})`}`,
           { cause: error },
         );
       return read(sameHostPath(found));
@@ -137,7 +137,7 @@ export function createRedfishFence(
     work: (inner: AbortSignal) => Promise<T>,
   ): Promise<T> {
     const done = withDeadline(runtime.clock, config.timeoutMs, signal, work);
-    return waitingFor(`${new URL(config.url).host} to answer`, done);
+    return waitingFor(`${new URL(config.url).host} to respond`, done);
   }
 
   async function reset(
@@ -156,7 +156,7 @@ export function createRedfishFence(
     } catch (error) {
       if (signal?.aborted === true) throw error;
       throw new FailedError(
-        `the controller at ${new URL(config.url).host} does not switch ${turn}: ${messageOf(error)}`,
+        `the controller at ${new URL(config.url).host} failed to power ${turn} the node: ${messageOf(error)}`,
         { cause: error },
       );
     }
@@ -185,8 +185,8 @@ export function createRedfishFence(
 
 /** A link in a response must point to the same controller, since the password is sent with the request. */
 function sameHostPath(link: string): string {
-  if (!/^\/[^/\\]/.test(link)) throw new FailedError('its answer points to another machine');
-  if (!/^[!-~]{1,300}$/.test(link)) throw new FailedError('its answer has a link that is none');
+  if (!/^\/[^/\\]/.test(link)) throw new FailedError('the response links to another host');
+  if (!/^[!-~]{1,300}$/.test(link)) throw new FailedError('the response contains an invalid link');
   return link;
 }
 
@@ -197,11 +197,11 @@ function redirectTarget(
   location: string | readonly string[] | undefined,
 ): string {
   if (typeof location !== 'string' || !URL.canParse(location, `${origin}${from}`))
-    throw new FailedError(`it sends ${plainText(from, 300)} on to no address`);
+    throw new FailedError(`the redirect from ${plainText(from, 300)} has no valid location`);
   const to = new URL(location, `${origin}${from}`);
   if (to.origin !== new URL(origin).origin)
     throw new FailedError(
-      `it sends on to another machine, ${plainText(to.origin)}, which gets no password: if that is the controller, write it as \`url\``,
+      `the controller redirects to another host (${plainText(to.origin)}), so the password was not sent; if that host is the controller, set it as \`url\``,
     );
   return sameHostPath(`${to.pathname}${to.search}`);
 }
@@ -221,9 +221,9 @@ function parseResponse<T>(schema: z.ZodType<T>, text: string, path: string): T {
   try {
     value = JSON.parse(text);
   } catch {
-    throw new FailedError(`its answer to ${path} is not JSON`);
+    throw new FailedError(`the response for ${path} is not JSON`);
   }
   const found = schema.safeParse(value);
-  if (!found.success) throw new FailedError(`its answer to ${path} is not Redfish`);
+  if (!found.success) throw new FailedError(`the response for ${path} is not valid Redfish`);
   return found.data;
 }

@@ -31,9 +31,9 @@ export function createTasmotaFence(config: HttpFence, runtime: PlugRuntime): Pow
     if (typeof answer[wanted] === 'string') return wanted;
     const other = { POWER: 'POWER1', POWER1: 'POWER' }[wanted];
     if (other === undefined || typeof answer[other] !== 'string')
-      throw new FailedError(`its answer has no field ${wanted}`);
+      throw new FailedError(`the response has no field ${wanted}`);
     if (wanted === 'POWER' && Object.hasOwn(await sendCommand('State', signal), 'POWER2'))
-      throw new FailedError('it has several relays: say with `relay` which is that of the node');
+      throw new FailedError('the plug has several relays; set `relay` to the one that powers the node');
     return other;
   }
 
@@ -47,7 +47,7 @@ export function createTasmotaFence(config: HttpFence, runtime: PlugRuntime): Pow
         // Firmware without this command uses the default words.
         const { StateText1: off = 'OFF', StateText2: other = 'ON' } = await sendCommand('StateText', inner);
         if (off === other)
-          throw new FailedError('its words for on and off are the same (StateText1, StateText2)');
+          throw new FailedError('the plug uses the same text for on and off (StateText1, StateText2)');
         return { power: value === off ? 'off' : 'on', detail: `${field}=${plainText(value)}` };
       }, signal),
     off: (signal) => plug.command(config.off, signal),
@@ -59,6 +59,6 @@ function parseResponse(text: string): z.infer<typeof TasmotaResponse> {
   try {
     return TasmotaResponse.parse(JSON.parse(text));
   } catch (error) {
-    throw new FailedError('its answer is none of Tasmota', { cause: error });
+    throw new FailedError('the response is not from a Tasmota device', { cause: error });
   }
 }

@@ -67,7 +67,7 @@ export async function readBackupStorage(input: BackupStorageInput): Promise<Back
   const { nodes, others } = nodesWithStorage(view, storage);
   if (nodes.length === 0) {
     const why = others.length === 0 ? '' : ` (${others.join('; ')})`;
-    const problem = `no node${clusterSuffix(view.cluster)} that answers sees the backup storage ${storage}${why}`;
+    const problem = `no responding node${clusterSuffix(view.cluster)} can access the backup storage ${storage}${why}`;
     return { backups: [], node: null, problem };
   }
   const [clockOffsets] = await Promise.all([readClockOffsets(input), addExcludedPaths(input)]);
@@ -194,9 +194,9 @@ export function nodesWithStorage(view: ClusterView, storage: string): { nodes: s
   const others: string[] = [];
   for (const { name, online } of view.nodes) {
     const storageView = view.storages.find((s) => s.node === name && s.storage === storage);
-    if (!online || !apiResponds(view, name)) others.push(`${name} does not answer`);
-    else if (storageView === undefined) others.push(`it is not set up for ${name}`);
-    else if (!storageView.active) others.push(`it is not active on ${name}`);
+    if (!online || !apiResponds(view, name)) others.push(`${name} does not respond`);
+    else if (storageView === undefined) others.push(`not configured for ${name}`);
+    else if (!storageView.active) others.push(`not active on ${name}`);
     else nodes.push(name);
   }
   return { nodes, others };
@@ -230,7 +230,7 @@ async function markRunning(
     );
     return task === undefined || !isPbsSnapshot(backup.volid)
       ? backup
-      : { ...backup, unfinished: `a vzdump of it runs on ${task.node}` };
+      : { ...backup, unfinished: `vzdump is still running on ${task.node}` };
   });
 }
 
@@ -270,7 +270,7 @@ async function readArchivedConfigs(
     }
     const rest = all
       .slice(done.length)
-      .map((b) => ({ ...b, problem: 'not looked into: too many newer ones' }));
+      .map((b) => ({ ...b, problem: 'not inspected, because there are too many newer backups' }));
     return [...done, ...rest];
   });
   return (await Promise.all(read)).flat();
@@ -294,7 +294,7 @@ async function withArchivedConfig(
     const key = entry.encrypted === null ? null : await keys.problem(entry);
     return {
       ...entry,
-      problem: `its config can't be read: ${key === null ? messageOf(error) : `${key} (${messageOf(error)})`}`,
+      problem: `its config cannot be read: ${key === null ? messageOf(error) : `${key} (${messageOf(error)})`}`,
     };
   }
 }

@@ -49,8 +49,7 @@ export async function viewOfLoneBootedNode(
     return unreachableView;
   if (second !== undefined) {
     const both = listed([up.name, second.name]);
-    const why =
-      "they are still booting, or they have booted and don't hear each other (look at the cable between them)";
+    const why = 'they are still booting, or cannot reach each other (check the cable between them)';
     return { ...unreachableView, problems: [`${both} refuse connections: ${why}`] };
   }
   const at = { node: up.name, host: up.host };
@@ -63,7 +62,7 @@ export async function viewOfLoneBootedNode(
   if (guests === null)
     return {
       ...unreachableView,
-      problems: [`${up.name} refuses connections, as a node does that has booted without quorum`],
+      problems: [`${up.name} refuses connections, which is typical of a node that booted without quorum`],
     };
   const starts = guests.map(labelWithName);
   if (missingPeerOf(known) !== other.name)
@@ -134,13 +133,13 @@ export async function addOtherNode(
       view.problems =
         why === null
           ? [lowerVotesNotice(alone)]
-          : view.problems.map((text) => `${text}. ProxWarden does not type it: ${why}`);
+          : view.problems.map((text) => `${text}. ProxWarden does not run this command: ${why}`);
     }),
   );
 }
 
 function lowerVotesNotice({ node, other, starts }: BootedAlone): string {
-  return `${node} has booted and has no quorum without ${other}, which has been off since before: check-and-failover types \`pvecm expected 1\` on ${node}. It starts: ${listed(starts, 30) || 'nothing'}`;
+  return `${node} has booted and has no quorum without ${other}, which has been powered off since before that boot; check-and-failover will run \`pvecm expected 1\` on ${node}, which then starts ${listed(starts, 30) || 'no guests'}`;
 }
 
 /** Adds the power state of nodes whose fences have not been read yet. */

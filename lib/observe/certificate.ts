@@ -26,7 +26,7 @@ export async function readCertificate(
   } catch (error) {
     if (options.signal?.aborted === true || error instanceof FailedError) throw error;
     throw new FailedError(`cannot read the certificate of ${endpoint}: ${describeNetworkError(error).text}`, {
-      hint: 'is it the address of a Proxmox VE node, and does this machine reach its port 8006?',
+      hint: 'check that this is the address of a Proxmox VE node, and that this host can reach its port 8006',
       cause: error,
     });
   }
@@ -66,7 +66,7 @@ function handshake(
     socket.once('secureConnect', () => {
       const shown = peerCertificate(socket);
       done();
-      if (shown === null) reject(new FailedError(`${endpoint} shows no certificate`));
+      if (shown === null) reject(new FailedError(`${endpoint} presented no certificate`));
       else resolve(shown);
     });
   });

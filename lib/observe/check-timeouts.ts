@@ -55,14 +55,14 @@ export async function probeUnlessNodeFailed(
     return await runtime.probe(spec, cancel.signal);
   } catch (error) {
     if (on === null || signal?.aborted === true) throw error;
-    const reason = 'silent, like everything on its node';
+    const reason = 'no response, like all guests on its node';
     return { probe: spec.label, ok: false, answered: false, latencyMs: null, reason, attempts: 1 };
   } finally {
     removeListener?.();
   }
 }
 
-const NODE_FAILED = new Error('its node is dead');
+const NODE_FAILED = new Error('the node has failed');
 
 /**
  * Runs a check for a poll that an action depends on. A timeout counts only after a full-length attempt, and is not
@@ -188,7 +188,7 @@ async function probePort(
   return (await runtime.probe(portProbe, signal)).answered;
 }
 
-const RESULT_KNOWN = new Error('it is known by now');
+const RESULT_KNOWN = new Error('the result is already known');
 
 function noAttempts({ label }: ProbeSpec): never {
   throw new Error(`bug: ${label} has no attempts`);

@@ -60,7 +60,7 @@ export async function addFences(
 /** Makes an "off" count as unknown, since it may come from another machine's plug. */
 function distrustOffReading({ power, detail }: PowerRead, { why }: FenceDoubt): PowerRead {
   return power === 'off'
-    ? { power: 'unknown', detail: `off (${detail}), which proves nothing: ${why}` }
+    ? { power: 'unknown', detail: `reports power off (${detail}), but is not trusted: ${why}` }
     : { power, detail };
 }
 

@@ -28,12 +28,12 @@ export function withGuestProbes(runtime: Runtime, { apis, guests, state }: Guest
     const copy = known ?? guests[container];
     const api = copy === undefined ? undefined : apis.get(copy.cluster);
     if (copy === undefined || api === undefined)
-      throw new FailedError(`${container} is in no cluster that is known`);
+      throw new FailedError(`${container} is not in any known cluster`);
     if (known !== null) return { api, guest: { ...known, type: known.type ?? 'lxc' } };
     // No run has seen the copy yet.
     const guest = (await api.resources({ signal })).guests.find(({ vmid }) => vmid === copy.vmid);
     if (guest === undefined)
-      throw new FailedError(`there is no guest ${copy.vmid} in cluster ${copy.cluster}`);
+      throw new FailedError(`guest ${copy.vmid} does not exist in cluster ${copy.cluster}`);
     return { api, guest };
   };
   return {

@@ -40,7 +40,7 @@ export async function readHaState(
     return { entries, groups, rules, ignores, maintenance, problem: undefined };
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
-    const problem = `HA entries: ${messageOf(error)}`;
+    const problem = `cannot read the HA entries: ${messageOf(error)}`;
     problems.push(problem);
     return { entries: [], groups: [], rules: [], ignores: false, maintenance: [], problem };
   }
@@ -60,7 +60,7 @@ export async function readLrms(
     return await api.haLrms({ signal });
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
-    problems.push(`HA manager: ${messageOf(error)}`);
+    problems.push(`cannot read the HA manager status: ${messageOf(error)}`);
     return null;
   }
 }

@@ -76,7 +76,7 @@ export async function readOldDisks(
       );
       const unresponsive = view.nodes.filter((n) => n.apiAnswers !== true).map((n) => n.name);
       if (unresponsive.length > 0)
-        problems.push(`${unresponsive.join(', ')} does not answer: what disks are there can't be seen`);
+        problems.push(`cannot list the disks on ${unresponsive.join(', ')} (not responding)`);
       const places = view.storages.filter(
         (s, index) =>
           s.active &&
@@ -115,7 +115,7 @@ export async function readOldDisks(
   });
   if (first !== undefined)
     problems.push(
-      `the token may not see the disks of ${guestLabels.join(', ')}: give its role VM.Config.Disk, or type \`pvesm list ${first[1].storage} --vmid ${first[0]}\` on each node`,
+      `the token lacks the privilege to list the disks of ${guestLabels.join(', ')}; add VM.Config.Disk to its role, or run \`pvesm list ${first[1].storage} --vmid ${first[0]}\` on each node`,
     );
   return { disks, problems: [...new Set(problems)] };
 }

@@ -28,7 +28,7 @@ export function askWitness(
 ): Promise<WitnessReport> {
   const api = apis.get(peer.cluster);
   return api === undefined
-    ? Promise.resolve({ result: 'unclear', detail: `there is no connection to ${peer.node}` })
+    ? Promise.resolve({ result: 'unclear', detail: `no connection to ${peer.node}` })
     : api.reachFrom(peer.node, url, { signal });
 }
 

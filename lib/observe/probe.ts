@@ -87,9 +87,7 @@ async function tryOnce(
         markAlive: () => (alive = true),
         setWaitReason,
         async lookUp(name) {
-          setWaitReason(
-            `no name server has answered for ${plainText(name)} within ${formatDuration(timeoutMs)}`,
-          );
+          setWaitReason(`no DNS response for ${plainText(name)} within ${formatDuration(timeoutMs)}`);
           const addresses = await lookUpAddresses(name);
           setWaitReason(undefined);
           if (isIP(name) === 0) onAddress(addresses[0]?.address);
@@ -113,7 +111,7 @@ async function tryOnce(
     if (error instanceof DeadlineError) {
       if (waitReason !== undefined)
         return { ok: false, alive, unknown: true, latencyMs: null, reason: waitReason };
-      const timeoutText = `no answer within ${formatDuration(timeoutMs)}`;
+      const timeoutText = `no response within ${formatDuration(timeoutMs)}`;
       return {
         ok: false,
         alive,
@@ -131,8 +129,8 @@ async function tryOnce(
 }
 
 function latencyReason(latencyMs: number | null): string {
-  if (latencyMs === null) return 'answered';
-  return latencyMs < 1 ? 'answered in less than 1 ms' : `answered in ${formatDuration(latencyMs)}`;
+  if (latencyMs === null) return 'responded';
+  return latencyMs < 1 ? 'responded in less than 1 ms' : `responded in ${formatDuration(latencyMs)}`;
 }
 
 /** Milliseconds since `start`; never negative, although the clock may be set back. */

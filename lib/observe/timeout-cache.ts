@@ -154,7 +154,7 @@ class TimeoutTracker<T> {
 /**
  * The abort reason for a cancelled sleep. It is shared, since abort() without a reason creates an exception each time.
  */
-const TIMER_CANCELLED = new Error('it was in time');
+const TIMER_CANCELLED = new Error('timer cancelled');
 
 export interface TimeoutCache {
   /** By `cluster endpoint`. */
@@ -222,7 +222,7 @@ export function createTimeoutCache(clock: Clock, outer: AbortSignal | undefined)
     },
     close() {
       removeListener?.();
-      closed.abort(new Error('nobody listens any more'));
+      closed.abort(new Error('the timeout cache is closed'));
     },
   };
 }

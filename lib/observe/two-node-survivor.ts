@@ -47,7 +47,7 @@ export function partitionProblems({ endpoints, problems }: ClusterView): string[
   const isPartitioned = responding.every(({ node, online }) => online.every((name) => name === node));
   if (!isPartitioned || names.length < 2) return problems;
   const where = names.length === 2 ? 'the cable between them' : 'the network between them';
-  return [`${listed(names)} don't hear each other, so none of them has quorum: look at ${where}`];
+  return [`${listed(names)} cannot reach each other, so none of them has quorum; check ${where}`];
 }
 
 /**

@@ -40,7 +40,7 @@ export async function addDetails(
           if (line !== null) view.lineages.push({ node, vmid, ...storedKind(detail), line });
         } catch (error) {
           rethrowUnlessRequestFailed(error, signal);
-          view.problems.push(`guest ${vmid} on ${node}: ${messageOf(error)}`);
+          view.problems.push(`cannot read guest ${vmid} on ${node}: ${messageOf(error)}`);
         }
       }),
     ),
@@ -104,7 +104,7 @@ export async function addPrivileges(view: ClusterView, { api, cluster, signal }:
     view.mappingGrants = Object.keys(granted).filter((path) => granted[path]?.includes('Mapping.Use'));
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
-    view.problems.push(`privileges: ${messageOf(error)}`);
+    view.problems.push(`cannot read the token's privileges: ${messageOf(error)}`);
   }
 }
 

@@ -107,7 +107,7 @@ function pollEndpoint({ api, cluster, silences, quiet }: PollDeps, endpoint: str
       : {
           endpoint,
           ok: false,
-          error: `${endpoint} does not answer: ${node} is still silent`,
+          error: `${endpoint} (${node}) is still not responding`,
           failure: 'network',
           silent: true,
           node: null,
@@ -148,7 +148,7 @@ function emptyView(cluster: string, endpointViews: readonly Endpoint[]): Omit<Cl
 /** The distinct reasons why endpoints don't respond, each with its endpoints. */
 function endpointProblems(endpoints: readonly EndpointView[]): string[] {
   const silent = endpoints.filter(({ ok }) => !ok);
-  return [...groupBy(silent, ({ error }) => error ?? 'no answer')].map(([reason, group]) => {
+  return [...groupBy(silent, ({ error }) => error ?? 'no response')].map(([reason, group]) => {
     const who = group.map(({ endpoint }) => endpoint);
     return who.every((endpoint) => reason.includes(endpoint)) ? reason : `${who.join(', ')}: ${reason}`;
   });
@@ -288,7 +288,7 @@ async function readTagged(
         } catch (error) {
           rethrowUnlessRequestFailed(error, signal);
           unread.push({ node, vmid });
-          problems.push(`${guestLabel(guest)} on ${node}: ${messageOf(error)}`);
+          problems.push(`cannot read ${guestLabel(guest)} on ${node}: ${messageOf(error)}`);
         }
       }),
     ),

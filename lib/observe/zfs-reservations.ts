@@ -20,6 +20,6 @@ export async function addZfsReservations(
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     // ZFS itself refuses a reservation that does not fit, so the restore may still be tried.
-    view.problems.push(`storages: ${messageOf(error)}`);
+    view.problems.push(`cannot read the storage configuration: ${messageOf(error)}`);
   }
 }

@@ -12,9 +12,9 @@ import type { InGuestProbe, ShellCommand } from '../model/runtime.ts';
 export const CHECK_FUNCTION = `
 ask_there() {
   case $how in
-    ping) if there ping -c 1 -W 3 "$1" >/dev/null 2>&1; then echo open; else echo 'closed no answer'; fi ;;
+    ping) if there ping -c 1 -W 3 "$1" >/dev/null 2>&1; then echo open; else echo 'closed no response'; fi ;;
     exec)
-      [ -x "$1" ] || { echo "closed there is no $1 on $node"; return; }
+      [ -x "$1" ] || { echo "closed $1 not found on $node"; return; }
       said=$(there setpriv --reuid=65534 --regid=65534 --clear-groups timeout 30 "$@" 2>&1 </dev/null)
       code=$?
       if [ "$code" -le 1 ]; then echo open; else echo "closed exit $code: $said" | head -n 1; fi
@@ -28,17 +28,17 @@ ask_there() {
 export const CHECK_CONTAINER_SCRIPT = `
 vmid=$1 program=$2 how=$3
 shift 3
-case $vmid in 999[0-9][0-9][0-9][0-9][0-9][0-9]) ;; *) refuse "CT $vmid is no test copy" ;; esac
+case $vmid in 999[0-9][0-9][0-9][0-9][0-9][0-9]) ;; *) refuse "CT $vmid is not a test copy" ;; esac
 pid=$(lxc-info -n "$vmid" -p -H 2>/dev/null)
-[ "\${pid:-0}" -gt 0 ] 2>/dev/null || refuse "CT $vmid does not run on $node"
+[ "\${pid:-0}" -gt 0 ] 2>/dev/null || refuse "CT $vmid is not running on $node"
 for link in $(ip -o link | sed -n "s/^[0-9]*: \\\\(veth\${vmid}i[0-9]*\\\\)[@:].*/\\\\1/p"); do
   case $(ip -o link show dev "$link") in
-    *" master "*) refuse "$link of the test copy is on a bridge" ;;
+    *" master "*) refuse "$link of the test copy is attached to a bridge" ;;
     *,UP*) continue ;;
   esac
   four=/proc/sys/net/ipv4/conf/$link six=/proc/sys/net/ipv6/conf/$link
-  echo 8 >"$four/arp_ignore" && echo 0 >"$four/forwarding" || refuse "$link can't be kept silent"
-  [ ! -d "$six" ] || echo 1 >"$six/disable_ipv6" || refuse "$link can't be kept silent"
+  echo 8 >"$four/arp_ignore" && echo 0 >"$four/forwarding" || refuse "cannot isolate $link"
+  [ ! -d "$six" ] || echo 1 >"$six/disable_ipv6" || refuse "cannot isolate $link"
   ip link set dev "$link" up
 done
 there() { nsenter -t "$pid" -n "$@"; }
@@ -57,7 +57,7 @@ use IO::Socket::IP;
 use MIME::Base64;
 use Socket;
 my ($how, $host, $port, $name, $send) = @ARGV;
-my ($state, $got) = ('closed no answer', '');
+my ($state, $got) = ('closed no response', '');
 sub done { print "$state\\n", encode_base64($got, ''), "\\n"; exit 0 }
 $SIG{ALRM} = \\&done;
 $SIG{PIPE} = 'IGNORE';

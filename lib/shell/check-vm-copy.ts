@@ -10,7 +10,7 @@ import { CHECK_FUNCTION, CHECK_PROGRAM, checkArguments } from './check-container
 
 const NAMESPACE = `
 vmid=$1
-case $vmid in 999[0-9][0-9][0-9][0-9][0-9][0-9]) ;; *) refuse "VM $vmid is no test copy" ;; esac
+case $vmid in 999[0-9][0-9][0-9][0-9][0-9][0-9]) ;; *) refuse "VM $vmid is not a test copy" ;; esac
 space=pw$vmid
 there() { nsenter --net="/run/netns/$space" "$@"; }
 cards() { "$@" ip -o link | sed -n "s/^[0-9]*: \\\\(tap\${vmid}i[0-9]*\\\\)[@:].*/\\\\1/p"; }
@@ -25,18 +25,18 @@ pairs=$2 program=$3 leasing=$4 how=$5
 shift 5
 leased=$(echo "$pairs" | tr ' ' '\\n' | grep -m 1 -v :)
 [ -e "$root/nodes/$node/qemu-server/$vmid.conf" ] || refuse "VM $vmid is not on $node"
-[ -e "/run/netns/$space" ] || ip netns add "$space" || refuse "$node can't make a network namespace"
+[ -e "/run/netns/$space" ] || ip netns add "$space" || refuse "cannot create a network namespace on $node"
 for card in $(cards); do
-  ip link set dev "$card" netns "$space" || refuse "$card can't be taken off its bridge"
+  ip link set dev "$card" netns "$space" || refuse "cannot detach $card from its bridge"
 done
-[ -n "$(cards there)" ] || refuse "VM $vmid does not run on $node, or has no network card"
+[ -n "$(cards there)" ] || refuse "VM $vmid is not running on $node, or has no network interface"
 there ip link set dev lo up
 for card in $(cards there); do
   case $(there ip -o link show dev "$card") in *,UP*) continue ;; esac
-  # A monitor that fails is an answer like any other to pvesh, which then succeeds.
+  # pvesh succeeds even if the monitor command fails, so check its output.
   said=$(pvesh create "/nodes/$node/qemu/$vmid/monitor" --command "set_link net\${card#tap"$vmid"i} on" 2>&1) &&
-    ! echo "$said" | grep -qi '^error' || refuse "the link of $card can't be put on: $(echo "$said" | head -n 1)"
-  # Proxmox VE turns IPv6 off for the node's side of a card.
+    ! echo "$said" | grep -qi '^error' || refuse "cannot bring up the link of $card: $(echo "$said" | head -n 1)"
+  # Proxmox VE disables IPv6 on the host side of the interface.
   there sh -c 'cd /proc/sys/net/ipv6/conf 2>/dev/null && echo 0 >"$1/disable_ipv6"' sh "$card"
   there ip link set dev "$card" up
   for pair in $pairs; do
@@ -61,7 +61,7 @@ ended 0
 /** Argument: the vmid. An interface in the namespace means that the machine is still running. */
 export const REMOVE_NAMESPACE_SCRIPT = `${NAMESPACE}
 [ -e "/run/netns/$space" ] || ended 0
-[ -z "$(cards there)" ] || refuse "VM $vmid still runs on $node"
+[ -z "$(cards there)" ] || refuse "VM $vmid is still running on $node"
 for pid in $(ip netns pids "$space"); do kill "$pid"; done
 ip netns del "$space" 2>&1
 ended $?
@@ -99,7 +99,7 @@ while (defined recv($socket, my $asked, 1500, 0)) {
   while ($rest =~ s/^\\0*([^\\0\\xff])(.)//s) { $option{ord $1} = substr($rest, 0, ord $2, '') }
   my $kind = ord($option{53} // "\\0");
   next unless $kind == 1 || $kind == 3;
-  # An offer; a lease; or a refusal of an address that it had elsewhere.
+  # DHCPOFFER, DHCPACK, or DHCPNAK if the client requests another address.
   my $said = $kind == 1 ? 2 : ($option{50} // $given) eq $given ? 5 : 6;
   my $answer = "\\2\\1\\6\\0" . substr($asked, 4, 4) . "\\0\\0" . substr($asked, 10, 2) . "\\0" x 4 .
     ($said == 6 ? "\\0" x 4 : $given) . $own . "\\0" x 4 . substr($asked, 28, 16) . "\\0" x 192 . "c\\x82Sc" .

@@ -33,7 +33,7 @@ shift 2
 refuse() { echo "$1"; echo 'proxwarden: not begun'; exit 0; }
 ended() { echo; echo "proxwarden: ended $1"; exit 0; }
 name=$(uname -n)
-[ "\${name%%.*}" = "$node" ] || refuse "this is $name, not $node"
+[ "\${name%%.*}" = "$node" ] || refuse "connected to $name instead of $node"
 `;
 
 /**
@@ -47,7 +47,7 @@ quorate() {
   grep -q '"cluster"' "$root/.members" || [ -e "$root/corosync.conf" ] || return 0
   pvecm status | grep -q '^Quorate: *Yes'
 } 2>/dev/null
-[ -e "$root/.members" ] && quorate || refuse "$node has no quorum, or $root is not the cluster's file system"
+[ -e "$root/.members" ] && quorate || refuse "$node has no quorum, or $root is not the cluster file system"
 `;
 
 /**
@@ -58,11 +58,11 @@ const PCT = `
 paths=$1
 shift
 while [ "$paths" -gt 0 ]; do
-  [ -e "$1" ] || refuse "there is no $1 on $node"
+  [ -e "$1" ] || refuse "$1 does not exist on $node"
   shift
   paths=$((paths - 1))
 done
-command -v pct >/dev/null || refuse "there is no pct on $node"
+command -v pct >/dev/null || refuse "pct not found on $node"
 said=$(mktemp) || refuse ''
 setsid sh -c 'said=$1; shift; pct "$@" >"$said" 2>&1; echo $? >"$said.code"; mv "$said.code" "$said.end"; sleep 10; rm -f "$said" "$said.end"' sh "$said" "$@" </dev/null >/dev/null 2>&1 &
 looks=0
@@ -73,8 +73,8 @@ if [ -f "$said.end" ]; then cat "$said"; ended "$(cat "$said.end")"; else echo '
 /** Argument: the path. */
 const READ_CONFIG = `
 file=$root/$1
-[ -f "$file" ] || refuse "there is no $file"
-sha1sum <"$file" || refuse "$file can't be read"
+[ -f "$file" ] || refuse "$file does not exist"
+sha1sum <"$file" || refuse "cannot read $file"
 cat "$file"
 ended $?
 `;
@@ -86,16 +86,16 @@ ended $?
 const MOVE_CONFIG = `
 from=$root/$1 to=$root/$2 sha1=$3 begun=$(date +%s)
 if [ ! -e "$from" ] && [ -e "$to" ]; then ended 0; fi
-[ -f "$from" ] || refuse "there is no $from"
-[ ! -e "$to" ] || refuse "there is a $to already"
-sum=$(sha1sum <"$from") || refuse "$from can't be read"
-[ "\${sum%% *}" = "$sha1" ] || refuse "$from is not the file that was looked at: it has been changed since"
+[ -f "$from" ] || refuse "$from does not exist"
+[ ! -e "$to" ] || refuse "$to already exists"
+sum=$(sha1sum <"$from") || refuse "cannot read $from"
+[ "\${sum%% *}" = "$sha1" ] || refuse "$from has changed since it was read"
 folder=$(dirname "$to")
-[ -d "$folder" ] || mkdir -p "$folder" || [ -d "$folder" ] || refuse "$folder can't be made"
-[ $(($(date +%s) - begun)) -lt ${STALE_SECONDS} ] || refuse "$node was held up too long"
+[ -d "$folder" ] || mkdir -p "$folder" || [ -d "$folder" ] || refuse "cannot create $folder"
+[ $(($(date +%s) - begun)) -lt ${STALE_SECONDS} ] || refuse "the command was delayed too long on $node"
 said=$(mv -n -T "$from" "$to" 2>&1)
 if [ ! -e "$from" ] && [ -f "$to" ]; then ended 0; fi
-[ -e "$from" ] && [ ! -e "$to" ] && refuse "$from can't be moved: $said"
+[ -e "$from" ] && [ ! -e "$to" ] && refuse "cannot move $from: $said"
 echo "$from and $to: $said"
 ended 1
 `;
@@ -107,17 +107,17 @@ ended 1
  */
 const SET_ONBOOT = `
 file=$root/$1 sha1=$2 onboot=$3 note=$4 begun=$(date +%s)
-[ -f "$file" ] || refuse "there is no $file"
-sum=$(sha1sum <"$file") || refuse "$file can't be read"
-[ "\${sum%% *}" = "$sha1" ] || refuse "$file is not the file that was looked at: it has been changed since"
+[ -f "$file" ] || refuse "$file does not exist"
+sum=$(sha1sum <"$file") || refuse "cannot read $file"
+[ "\${sum%% *}" = "$sha1" ] || refuse "$file has changed since it was read"
 new=$file.tmp.$$
 trap 'rm -f "$new"' EXIT
 {
   { [ -z "$note" ] || printf '#%s\\n' "$note"; } &&
     printf 'onboot: %s\\n' "$onboot" &&
     sed -e '/^\\[/,$b' -e '/^#${ONBOOT_MARK}/d' -e '/^onboot:/d' "$file"
-} >"$new" || refuse "$new can't be written"
-[ $(($(date +%s) - begun)) -lt ${STALE_SECONDS} ] || refuse "$node was held up too long"
+} >"$new" || refuse "cannot write $new"
+[ $(($(date +%s) - begun)) -lt ${STALE_SECONDS} ] || refuse "the command was delayed too long on $node"
 mv -f -T "$new" "$file" 2>&1
 ended $?
 `;
@@ -128,11 +128,11 @@ ended $?
  * service rearm the watchdog.
  */
 const DISARM = `
-grep -q '"online": *0' "$root/.members" && refuse "$node does not see all other nodes"
+grep -q '"online": *0' "$root/.members" && refuse "$node cannot reach all other nodes"
 for id in $(sed -n 's/^\\(ct\\|vm\\): *\\([0-9]*\\).*/\\2/p' "$root/ha/resources.cfg" 2>/dev/null); do
-  [ ! -e "$root/nodes/$node/lxc/$id.conf" ] && [ ! -e "$root/nodes/$node/qemu-server/$id.conf" ] || refuse "the HA manager has an entry of guest $id on $node"
+  [ ! -e "$root/nodes/$node/lxc/$id.conf" ] && [ ! -e "$root/nodes/$node/qemu-server/$id.conf" ] || refuse "the HA manager has an entry for guest $id on $node"
 done
-command -v systemctl >/dev/null || refuse "there is no systemctl on $node"
+command -v systemctl >/dev/null || refuse "systemctl not found on $node"
 systemctl restart pve-ha-lrm 2>&1
 ended $?
 `;
@@ -143,10 +143,10 @@ ended $?
  */
 const STOP_ORPHAN = `
 vmid=$1
-[ ! -e "$root/nodes/$node/lxc/$vmid.conf" ] || refuse "CT $vmid has its config on $node: it is no orphan"
+[ ! -e "$root/nodes/$node/lxc/$vmid.conf" ] || refuse "CT $vmid has its config on $node, so it is not an orphan"
 set -- "$root"/nodes/*/lxc/"$vmid.conf"
-[ -e "$1" ] || refuse "no node has a config of CT $vmid: it may be the only copy"
-command -v lxc-stop >/dev/null || refuse "there is no lxc-stop on $node"
+[ -e "$1" ] || refuse "no node has a config for CT $vmid, so it may be the only copy"
+command -v lxc-stop >/dev/null || refuse "lxc-stop not found on $node"
 lxc-stop -k -n "$vmid" 2>&1
 ended $?
 `;
@@ -154,7 +154,7 @@ ended $?
 /** Argument: the vmid. A pool's line in user.cfg is `pool:NAME:COMMENT:VMIDS:STORAGES:`. */
 const LEAVE_POOL = `
 grep -Eq "^pool:${DRILL_POOL}:[^:]*:([0-9]+,)*$1[,:]" "$root/user.cfg" || ended 0
-command -v pveum >/dev/null || refuse "there is no pveum on $node"
+command -v pveum >/dev/null || refuse "pveum not found on $node"
 pveum pool modify ${DRILL_POOL} --vms "$1" --delete 1 2>&1
 ended $?
 `;
@@ -172,8 +172,8 @@ const TASK_RUNNING_CODE = 98;
 const UNLOCK = `
 config=$root/nodes/$node/lxc/$1.conf program=pct
 [ -f "$config" ] || config=$root/nodes/$node/qemu-server/$1.conf program=qm
-[ -f "$config" ] || refuse "$node has no config of guest $1"
-command -v "$program" >/dev/null || refuse "there is no $program on $node"
+[ -f "$config" ] || refuse "$node has no config for guest $1"
+command -v "$program" >/dev/null || refuse "$program not found on $node"
 flock -n -E ${LOCK_HELD_CODE} /var/run/vzdump.lock sh -c '
 case $(sed -n "/^\\[/q; s/^lock: *//p" "$1") in
   backup) ;;
@@ -185,7 +185,7 @@ esac
 pgrep -af "^task UPID:([^:]*:){5}$2:" | grep -qv "proxy:$2:" && exit ${TASK_RUNNING_CODE}
 exec "$3" unlock "$2" 2>&1' sh "$config" "$1" "$program"
 code=$?
-[ "$code" != ${LOCK_HELD_CODE} ] || refuse "a backup runs on $node"
+[ "$code" != ${LOCK_HELD_CODE} ] || refuse "a backup is running on $node"
 [ "$code" != ${TASK_RUNNING_CODE} ] || refuse "a task of guest $1 is running on $node"
 ended "$code"
 `;
@@ -198,21 +198,21 @@ ended "$code"
 const DISCARD_RESTORE = `
 vmid=$1 config=$root/nodes/$node/qemu-server/$1.conf
 if [ -e "$config" ]; then
-  left=$(cat "$config") || refuse "$config can't be read"
-  # From a backup server it is locked meanwhile, else it has a line of memory at most.
-  [ -z "$left" ] || [ "$left" = 'memory: 128' ] || printf '%s\\n' "$left" | grep -q '^lock: *create' || refuse "VM $vmid on $node is more than what a restore has left"
-  command -v qm >/dev/null || refuse "there is no qm on $node"
+  left=$(cat "$config") || refuse "cannot read $config"
+  # A restore from a backup server locks the config. Any other restore has written at most a memory line.
+  [ -z "$left" ] || [ "$left" = 'memory: 128' ] || printf '%s\\n' "$left" | grep -q '^lock: *create' || refuse "VM $vmid on $node is not a partial restore"
+  command -v qm >/dev/null || refuse "qm not found on $node"
   flock -n -E ${LOCK_HELD_CODE} "/var/lock/qemu-server/lock-$vmid.conf" true
-  [ $? != ${LOCK_HELD_CODE} ] || refuse "the restore of VM $vmid is still at work on $node"
+  [ $? != ${LOCK_HELD_CODE} ] || refuse "the restore of VM $vmid is still running on $node"
   qm unlock "$vmid" 2>&1 && qm destroy "$vmid" --destroy-unreferenced-disks 1 2>&1
   ended $?
 fi
 config=$root/nodes/$node/lxc/$1.conf
 [ -e "$config" ] || ended 0
-[ "$(cat "$config")" = 'lock: create' ] || refuse "CT $vmid on $node is more than what a restore has left"
-command -v pct >/dev/null || refuse "there is no pct on $node"
+[ "$(cat "$config")" = 'lock: create' ] || refuse "CT $vmid on $node is not a partial restore"
+command -v pct >/dev/null || refuse "pct not found on $node"
 flock -n -E ${LOCK_HELD_CODE} "/run/lock/lxc/pve-config-$vmid.lock" true
-[ $? != ${LOCK_HELD_CODE} ] && ! pgrep -f "umount .*/var/lib/lxc/$vmid/" >/dev/null || refuse "the restore of CT $vmid is still at work on $node"
+[ $? != ${LOCK_HELD_CODE} ] && ! pgrep -f "umount .*/var/lib/lxc/$vmid/" >/dev/null || refuse "the restore of CT $vmid is still running on $node"
 umount -R "/var/lib/lxc/$vmid/rootfs" 2>/dev/null
 pct unlock "$vmid" 2>&1 && pct destroy "$vmid" --destroy-unreferenced-disks 1 2>&1
 ended $?
@@ -235,10 +235,10 @@ ended 0
 /** A QDevice counts as a vote even if it can't vote, and with `two_node: 1` a node waits for the other one. */
 const VOTES = `
 votes=nodes
-[ -r "$root/corosync.conf" ] || refuse "there is no $root/corosync.conf"
+[ -r "$root/corosync.conf" ] || refuse "cannot read $root/corosync.conf"
 grep -Eq '^[[:space:]]*two_node:[[:space:]]*1' "$root/corosync.conf" && votes=two-node
 grep -Eq '^[[:space:]]*device[[:space:]]*[{]' "$root/corosync.conf" && votes=device
-read -r up rest </proc/uptime || refuse "when $node was started can't be read"
+read -r up rest </proc/uptime || refuse "cannot read the uptime of $node"
 booted=$(($(date +%s) - \${up%%.*}))
 `;
 
@@ -255,23 +255,23 @@ ended 0
  */
 const LOWER_VOTES = `
 apart=$((booted - $1))
-[ "\${apart#-}" -le ${SAME_BOOT_MS / 1000} ] || refuse "$node has booted since it was last seen with quorum"
-[ "$votes" = nodes ] || refuse "others than the two nodes vote, or $root/corosync.conf says two_node: 1"
-command -v pvecm >/dev/null || refuse "there is no pvecm on $node"
+[ "\${apart#-}" -le ${SAME_BOOT_MS / 1000} ] || refuse "$node has rebooted since it was last seen with quorum"
+[ "$votes" = nodes ] || refuse "$root/corosync.conf configures a QDevice or two_node: 1"
+command -v pvecm >/dev/null || refuse "pvecm not found on $node"
 pvecm expected 1 2>&1
 ended $?
 `;
 
 /** Argument: the task ID. */
 const STOP_TASK = `
-command -v pvesh >/dev/null || refuse "there is no pvesh on $node"
+command -v pvesh >/dev/null || refuse "pvesh not found on $node"
 pvesh delete "/nodes/$node/tasks/$1" 2>&1
 ended $?
 `;
 
 /** The script reports its result first, since powering off ends the connection. */
 const POWER_OFF = `
-command -v systemctl >/dev/null || refuse "there is no systemctl on $node"
+command -v systemctl >/dev/null || refuse "systemctl not found on $node"
 setsid sh -c 'sleep 2; systemctl poweroff' </dev/null >/dev/null 2>&1 &
 ended 0
 `;
@@ -280,8 +280,8 @@ const ETC = '"${root%/*}"';
 const changeHold = (command: string): string => `{ ${command}; } 2>&1\nended $?\n`;
 
 const CHECK_SHELL = `
-[ -d "$root/nodes" ] || refuse "there is no $root/nodes on $node"
-command -v pct >/dev/null || refuse "there is no pct on $node, or it is not in the PATH of this user"
+[ -d "$root/nodes" ] || refuse "$root/nodes does not exist on $node"
+command -v pct >/dev/null || refuse "pct is not installed on $node, or is not in this user's PATH"
 grep -Eqs '^[[:space:]]*two_node:[[:space:]]*1' "$root/corosync.conf" && echo 'two_node: 1'
 grep -Eqs '^[[:space:]]*device[[:space:]]*[{]' "$root/corosync.conf" && ! systemctl is-active --quiet corosync-qdevice && echo '${QDEVICE_STOPPED_MARKER}'
 grep -qs '^ExecStartPre=-' ${ETC}/${HOLD_FILE} && echo '${HOLD_INSTALLED}'

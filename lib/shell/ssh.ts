@@ -44,7 +44,7 @@ export async function rootShell(
  */
 function sshTarget({ shell, node, host }: ShellRequest): string[] | ShellResult | null {
   if (!/^[0-9A-Za-z]([0-9A-Za-z.:_-]*[0-9A-Za-z])?$/.test(host))
-    return { kind: 'not-sent', why: `its address ${JSON.stringify(host)} is none that ssh could take` };
+    return { kind: 'not-sent', why: `${JSON.stringify(host)} is not a valid SSH address` };
   const commonOptions = [
     '-o BatchMode=yes',
     '-o StrictHostKeyChecking=yes',
@@ -95,7 +95,7 @@ function keyProblem({ key, knownHosts }: Extract<ShellConfig, { kind: 'ssh' }>):
       readRegularFile(file, { most: 0 });
     } catch (error) {
       const code = error instanceof Error && 'code' in error ? String(error.code) : '';
-      return `${file}, which the inventory names for ssh, can't be read (${code})`;
+      return `cannot read the SSH file ${file} from the inventory (${code})`;
     }
   }
   return null;
@@ -109,22 +109,22 @@ const CONNECTION_ERRORS: readonly (readonly [
   [
     /REMOTE HOST IDENTIFICATION HAS CHANGED|Host key verification failed|No \S+ host key is known/,
     ({ host, node }) => ({
-      why: `the host key of ${host} is not the one that is known for it: nothing was sent`,
-      hint: `if ${node} is new there or got a new key, write its key (/etc/ssh/ssh_host_ed25519_key.pub on it) into the known hosts`,
+      why: `the host key of ${host} is unknown or has changed, so no command was sent`,
+      hint: `if ${node} is new or has a new key, add its host key (/etc/ssh/ssh_host_ed25519_key.pub on the node) to the known hosts file`,
     }),
   ],
   [
     /Permission denied|Too many authentication failures/,
     ({ shell, host }) => ({
-      why: `${host} does not take the key of ${shell.kind === 'ssh' ? shell.user : 'root'}`,
-      hint: 'put its public key into ~/.ssh/authorized_keys there; it must have no passphrase',
+      why: `${host} rejected the SSH key for user ${shell.kind === 'ssh' ? shell.user : 'root'}`,
+      hint: 'add the public key to ~/.ssh/authorized_keys on the node; the key must not have a passphrase',
     }),
   ],
   [
     /Connection (refused|timed out)|No route to host|Network is unreachable|Could not resolve hostname|Operation timed out|port \d+: \S/,
     ({ host, node }) => ({
-      why: `ssh does not reach ${host}`,
-      hint: `is sshd running on ${node}, and is the port right?`,
+      why: `cannot reach ${host} over SSH`,
+      hint: `check that sshd is running on ${node}, and that the port is correct`,
     }),
   ],
 ];
@@ -141,9 +141,13 @@ function parseShellResult(
   if (last === 'proxwarden: begun') return { kind: 'begun' };
   if (code !== undefined) return { kind: 'ended', exitCode: Number(code), output: scriptOutput };
   if (last === 'proxwarden: not begun')
-    return { kind: 'not-sent', why: plainText(scriptOutput, 300) || 'it could not be begun' };
+    return { kind: 'not-sent', why: plainText(scriptOutput, 300) || 'the command could not be started' };
   if (exitCode === 127 && request.shell.kind === 'ssh')
-    return { kind: 'not-sent', why: 'there is no ssh on the runner', hint: 'install openssh-client' };
+    return {
+      kind: 'not-sent',
+      why: 'ssh is not installed on the ProxWarden host',
+      hint: 'install openssh-client',
+    };
   const unreached = timedOut ? undefined : CONNECTION_ERRORS.find(([pattern]) => pattern.test(stderr));
   const detail = plainText(stderr.trim().split('\n').at(-1) ?? '', 300);
   if (unreached !== undefined && exitCode === 255) {
@@ -153,7 +157,7 @@ function parseShellResult(
   return {
     kind: 'unknown',
     why: timedOut
-      ? `no answer within ${formatDuration(timeoutMs)}`
-      : `the connection to ${request.host} was lost (${detail || `exit ${exitCode ?? 'by a signal'}`})`,
+      ? `no response within ${formatDuration(timeoutMs)}`
+      : `the connection to ${request.host} was lost (${detail || `exit ${exitCode ?? 'by signal'}`})`,
   };
 }

@@ -23,8 +23,8 @@ function drillsFile(dir: string): DurableJson<DrillsFile> {
   return new DurableJson(join(dir, 'drilled.json'), {
     schema: DrillsFile,
     version: 1,
-    what: 'record of tests',
-    advice: 'move it away: what earlier tests have found out is lost, all else goes on',
+    what: 'test restore results file',
+    advice: 'move the file away; only the results of earlier test restores are lost',
     indent: 0,
   });
 }

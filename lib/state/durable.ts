@@ -17,25 +17,31 @@ import { describeBadJson } from './json-position.ts';
 
 /** A readable reason and the next step for each file system error. */
 const REASONS: Readonly<Record<string, readonly [reason: string, advice: string]>> = {
-  ENOSPC: ['no space left on device', 'free space there and run the command again'],
-  EDQUOT: ['disk quota exceeded', 'free space there and run the command again'],
+  ENOSPC: ['no space left on device', 'free up space and run the command again'],
+  EDQUOT: ['disk quota exceeded', 'free up space and run the command again'],
   EFBIG: ['the file would be too large for this file system', 'keep the state on another file system'],
-  EROFS: ['read-only file system', 'mount it writable or name another folder with --state'],
-  EACCES: ['permission denied', 'run as the user that owns the folder or name another one with --state'],
-  EPERM: ['operation not permitted', 'run as the user that owns the folder or name another one with --state'],
-  EIO: ['input/output error', 'check the disk before anything else'],
-  ENOENT: ['there is no such folder', 'see what became of it, or name another one with --state'],
-  ENOTAFILE: ['it is not a regular file', 'see what it is, and move it away'],
-  ENOTDIR: ['a part of the path is not a folder', 'name another folder with --state'],
+  EROFS: ['read-only file system', 'remount it read-write, or specify another directory with --state'],
+  EACCES: ['permission denied', 'run as the owner of the directory, or specify another one with --state'],
+  EPERM: [
+    'operation not permitted',
+    'run as the owner of the directory, or specify another one with --state',
+  ],
+  EIO: ['input/output error', 'check the disk first'],
+  ENOENT: [
+    'no such directory',
+    'check whether it was removed or unmounted, or specify another one with --state',
+  ],
+  ENOTAFILE: ['not a regular file', 'inspect it and move it away'],
+  ENOTDIR: ['a part of the path is not a directory', 'specify another directory with --state'],
 };
 
 /** Overrides for pmxcfs (PROXMOX.md, “/etc/pve as a place for state”). */
 const CLUSTER_REASONS: typeof REASONS = {
   EFBIG: [
-    'a file on the cluster file system may have 1 MiB at most',
-    'use several state folders, each for a part of the guests, or one on an ordinary disk',
+    'files on the cluster file system are limited to 1 MiB',
+    'split the guests across several state directories, or use one on a local disk',
   ],
-  ENOTCONN: ['the cluster file system has stopped', 'run systemctl restart pve-cluster on this node'],
+  ENOTCONN: ['the cluster file system has stopped', 'run `systemctl restart pve-cluster` on this node'],
 };
 
 /** The code of a file system error (`ENOENT`), or undefined when it is something else. */
@@ -59,19 +65,19 @@ export function fileFailure(
   // When quorum is lost, pmxcfs returns EPERM for calls in progress, and EACCES from then on.
   if (onCluster && (code === 'EACCES' || code === 'EPERM'))
     return new StandbyError(
-      `cannot ${what}: this node has no quorum, so the cluster file system is read-only here — ${consequence}`,
-      { hint: 'the runners on the nodes that have quorum go on', cause: error },
+      `cannot ${what}: this node has no quorum, so its cluster file system is read-only; ${consequence}`,
+      { hint: 'ProxWarden continues on the nodes that have quorum', cause: error },
     );
   // The node lost contact with the cluster during a write: EBUSY, or EIO since pve-cluster 9.1.10 (per Proxmox's
   // source).
   if (onCluster && (code === 'EBUSY' || code === 'EIO'))
     return new StandbyError(
-      `cannot ${what}: this node lost its connection to the cluster meanwhile, so the others may have the change`,
-      { hint: 'the next run reads what is there, and goes on with it', cause: error },
+      `cannot ${what}: this node lost its connection to the cluster during the write, so the change may or may not have reached the other nodes`,
+      { hint: 'the next run reads the stored state and continues from there', cause: error },
     );
   const [reason, advice] = (onCluster ? CLUSTER_REASONS[code] : undefined) ??
-    REASONS[code] ?? [code, 'see to it and run the command again'];
-  return new StateError(`cannot ${what}: ${reason} — ${consequence}; ${advice}`, { cause: error });
+    REASONS[code] ?? [code, 'fix the cause and run the command again'];
+  return new StateError(`cannot ${what}: ${reason} (${consequence}); ${advice}`, { cause: error });
 }
 
 /**
@@ -90,9 +96,9 @@ export function writeDurable(path: string, text: string | Buffer, beforeReplace?
   } catch (error) {
     throw fileFailure(
       path,
-      `make ${path} durable`,
+      `sync ${path} to disk`,
       error,
-      'it is written, but might not survive a power loss',
+      'the file was written, but may not survive a power loss',
     );
   }
 }
@@ -110,7 +116,7 @@ export function removeStaleTempFiles(folder: string, now: number): void {
     }
   } catch (error) {
     if (errnoOf(error) === 'ENOENT') return;
-    throw fileFailure(folder, `tidy up ${folder}`, error);
+    throw fileFailure(folder, `clean up ${folder}`, error);
   }
 }
 
@@ -132,7 +138,7 @@ function readBytes(path: string): Buffer | null {
   }
   if (bytes.length > MAX_BYTES)
     throw new StateError(
-      `cannot read ${path}: it is larger than 64 MiB, which no file of ours is — it was left as it is; see what it holds, and move it away`,
+      `cannot read ${path}: the file is larger than 64 MiB, so ProxWarden did not write it; inspect it and move it away`,
     );
   return bytes;
 }
@@ -206,14 +212,14 @@ export class DurableJson<T> implements SyncAdapter<T> {
     if (!packed) this.#refuseNewer(Number(HEAD.exec(readHead(this.path))?.[1]));
     const checked = this.#check(data);
     if (!checked.success)
-      throw new Error(`bug: what should be written to the ${what} is wrong at ${firstIssue(checked.error)}`);
+      throw new Error(`bug: invalid data for the ${what} at ${firstIssue(checked.error)}`);
     // The keys are now in the schema's order, so `version` comes first.
     const short = JSON.stringify(checked.data);
     const isCompact = packed || indent === 0 || short.length > READABLE_LENGTH;
     const plain = Buffer.from(`${isCompact ? short : JSON.stringify(checked.data, null, indent)}\n`);
     if (plain.length > MAX_BYTES)
       throw new StateError(
-        `cannot write ${this.path}: it would be larger than 64 MiB — nothing was changed; use several state folders, each for a part of the guests`,
+        `cannot write ${this.path}: the file would exceed 64 MiB (nothing was changed); split the guests across several state directories`,
       );
     const bytes = packed ? gzipSync(plain) : plain;
     writeDurable(this.path, bytes, beforeReplace);
@@ -224,7 +230,7 @@ export class DurableJson<T> implements SyncAdapter<T> {
     try {
       return gunzipSync(bytes, { maxOutputLength: MAX_BYTES });
     } catch (error) {
-      throw this.#corrupt('it can’t be unpacked', error);
+      throw this.#corrupt('cannot be decompressed', error);
     }
   }
 
@@ -242,7 +248,7 @@ export class DurableJson<T> implements SyncAdapter<T> {
       this.#refuseNewer(found);
       if (found < oldest)
         throw new StateError(
-          `${what} ${this.path} is of an older format (${found}) that this ProxWarden does not read any more (it reads ${oldest}) — it was left as it is; ${this.#file.advice}`,
+          `${what} ${this.path} has format ${found}, which this version no longer reads (oldest supported: ${oldest}), and was left unchanged; ${this.#file.advice}`,
         );
     }
     const checked = this.#check(parsed);
@@ -258,14 +264,14 @@ export class DurableJson<T> implements SyncAdapter<T> {
     const { version, what } = this.#file;
     if (found > version)
       throw new StateError(
-        `${what} ${this.path} was written by a newer ProxWarden (format ${found}, this one knows ${version}) — ` +
-          'it was left as it is; update this installation or name another folder with --state',
+        `${what} ${this.path} was written by a newer version of ProxWarden (format ${found}, supported: ${version}) ` +
+          'and was left unchanged; upgrade this installation, or specify another directory with --state',
       );
   }
 
   #corrupt(where: string, cause: unknown): StateError {
     return new StateError(
-      `${this.#file.what} ${this.path} is corrupt (${where}) — it was left as it is; ${this.#file.advice}`,
+      `${this.#file.what} ${this.path} is corrupt (${where}) and was left unchanged; ${this.#file.advice}`,
       { cause },
     );
   }
@@ -295,8 +301,8 @@ export function deepFreeze<T>(value: T): T {
 
 function firstIssue(error: z.ZodError): string {
   const issue = error.issues[0];
-  if (issue === undefined) return 'an unknown place';
+  if (issue === undefined) return 'unknown position';
   // The keys come from the file, so they may contain anything.
-  const where = issue.path.length === 0 ? 'the top' : plainText(issue.path.map(String).join('.'), 200);
+  const where = issue.path.length === 0 ? 'top level' : plainText(issue.path.map(String).join('.'), 200);
   return `${where}: ${plainText(issue.message, 200)}`;
 }

@@ -47,7 +47,7 @@ export function appendEvents(dir: string, events: readonly EventRecord[]): void 
       closeSync(file);
     }
   } catch (error) {
-    throw fileFailure(path, `write ${path}`, error, 'the event is not recorded');
+    throw fileFailure(path, `write ${path}`, error, 'the event was not recorded');
   }
 }
 
@@ -114,7 +114,7 @@ function sizeOf(path: string): number {
   try {
     return statSync(path, { throwIfNoEntry: false })?.size ?? 0;
   } catch (error) {
-    throw fileFailure(path, `read ${path}`, error, 'the event is not recorded');
+    throw fileFailure(path, `read ${path}`, error, 'the event was not recorded');
   }
 }
 
@@ -123,6 +123,6 @@ function moveIfThere(from: string, to: string): void {
     renameSync(from, to);
   } catch (error) {
     if (errnoOf(error) !== 'ENOENT')
-      throw fileFailure(from, `rename ${from}`, error, 'the event is not recorded');
+      throw fileFailure(from, `rename ${from}`, error, 'the event was not recorded');
   }
 }

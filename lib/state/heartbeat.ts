@@ -20,8 +20,8 @@ function heartbeatFile(dir: string): DurableJson<z.infer<typeof HeartbeatRecord>
   return new DurableJson(join(dir, 'heartbeat.json'), {
     schema: HeartbeatRecord,
     version: 1,
-    what: 'record of heartbeats',
-    advice: 'move it away: nothing is lost with it',
+    what: 'heartbeat file',
+    advice: 'move the file away; nothing is lost',
     indent: 0,
   });
 }

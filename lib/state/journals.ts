@@ -14,7 +14,7 @@ export function journalFile(path: string): DurableJson<Operation> {
     oldest: 1,
     what: 'operation journal',
     advice:
-      'its guest is not touched meanwhile; restore it from a backup or, once you have seen in the cluster that nothing of it is under way, move it away',
+      'ProxWarden takes no action on its guest until you restore the file from a backup, or verify in the cluster that the operation has no running task and move the file away',
   });
 }
 
@@ -22,7 +22,7 @@ export function readJournal(path: string): Operation | null {
   const found = journalFile(path).read();
   if (found !== null && !path.endsWith(`/${found.id}.json`))
     throw new StateError(
-      `operation journal ${path} is that of another operation, ${plainText(found.id, 80)} — it was left as it is; move the copy away`,
+      `operation journal ${path} belongs to another operation (${plainText(found.id, 80)}) and was left unchanged; move the file away`,
     );
   return found;
 }
@@ -64,7 +64,7 @@ export function createJournalDirectory(folder: string): void {
   try {
     createSubdirectory(folder, 0o700);
   } catch (error) {
-    throw fileFailure(folder, `make the folder ${folder}`, error);
+    throw fileFailure(folder, `create the directory ${folder}`, error);
   }
 }
 

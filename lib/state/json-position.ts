@@ -6,13 +6,13 @@ const TOKEN = /\s*(?:("(?:[^"\\]|\\.)*")|(-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?|true|
 
 type Expected = 'value' | 'value-or-close' | 'key' | 'key-or-close' | 'colon' | 'comma-or-close' | 'end';
 
-/** Describes the error position in a text that JSON.parse rejected: `line 3, column 14`, or `it ends too early`. */
+/** Describes the error position in a text that JSON.parse rejected: `line 3, column 14`, or `unexpected end of file`. */
 export function describeBadJson(text: string): string {
-  if (text.trim() === '') return 'it is empty';
+  if (text.trim() === '') return 'empty file';
   const offset = badOffset(text);
-  if (offset >= text.trimEnd().length) return 'it ends too early';
+  if (offset >= text.trimEnd().length) return 'unexpected end of file';
   const before = text.slice(0, offset).split('\n');
-  return `line ${before.length}, column ${(before.at(-1)?.length ?? 0) + 1}: not JSON`;
+  return `line ${before.length}, column ${(before.at(-1)?.length ?? 0) + 1}: invalid JSON`;
 }
 
 function badOffset(text: string): number {

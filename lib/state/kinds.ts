@@ -28,8 +28,8 @@ function kindsFile(folder: string): DurableJson<z.infer<typeof Kinds>> {
   return new DurableJson(join(folder, 'kinds.json'), {
     schema: Kinds,
     version: 1,
-    what: 'record of virtual machines',
-    advice: 'move it away: the next run writes it anew, by what the clusters say',
+    what: 'guest type file',
+    advice: 'move the file away; the next run recreates it from the clusters',
   });
 }
 

@@ -28,7 +28,7 @@ function lastValidFile(local: string): DurableJson<z.infer<typeof LastValidFile>
     schema: LastValidFile,
     version: 1,
     what: 'last valid inventory',
-    advice: 'move it away: the next run with a valid inventory writes it anew',
+    advice: 'move the file away; the next run with a valid inventory recreates it',
     indent: 0,
   });
 }

@@ -7,7 +7,7 @@ import { DurableJson } from './durable.ts';
 import { formatDuration } from '../util/units.ts';
 
 /** The advice when there is no usable observation. */
-export const RUN_CHECK_HINT = '`proxwarden check` looks again';
+export const RUN_CHECK_HINT = 'run `proxwarden check` first';
 
 /**
  * Small differences come from adjusted clocks. An observation further in the future was made before the clock was set.
@@ -52,16 +52,16 @@ export function readObservation(
 ): Observation {
   const observation = observationFile(dir).read();
   if (observation === null)
-    throw new InconclusiveError(`nobody has looked yet, says ${dir}`, { hint: RUN_CHECK_HINT });
+    throw new InconclusiveError(`no poll has been recorded in ${dir} yet`, { hint: RUN_CHECK_HINT });
   const ageMs = options.now - observation.at;
   if (ageMs > options.maxAgeMs)
     throw new InconclusiveError(
-      `the last look was ${formatDuration(ageMs)} ago, and only one of the last ${formatDuration(options.maxAgeMs)} counts`,
+      `the last poll is too old (${formatDuration(ageMs)}; the limit is ${formatDuration(options.maxAgeMs)})`,
       { hint: RUN_CHECK_HINT },
     );
   if (ageMs < -MAX_FUTURE_MS)
     throw new InconclusiveError(
-      `the last look is dated ${formatDuration(-ageMs)} in the future (the clock was set back)`,
+      `the last poll is dated ${formatDuration(-ageMs)} in the future (the clock was set back)`,
       { hint: RUN_CHECK_HINT },
     );
   return observation;
@@ -78,6 +78,6 @@ export function freshObservation(
   const intervals = Object.values(guests).map((c) => c.intervalMs);
   const observation = readObservation(dir, { now, maxAgeMs: 2 * Math.max(60_000, ...intervals) });
   if (observation.inventory !== digest)
-    throw new InconclusiveError('the inventory has changed since the last look', { hint: RUN_CHECK_HINT });
+    throw new InconclusiveError('the inventory has changed since the last poll', { hint: RUN_CHECK_HINT });
   return observation;
 }

@@ -182,7 +182,7 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
     const found = readJournal(join(folder, `${op.id}.json`));
     if (found === null)
       throw new StateError(
-        `the journal of operation ${op.id} of ${op.container} is gone from ${folder}; this run stops, look in the cluster how far it got`,
+        `the journal of operation ${op.id} of ${op.container} has disappeared from ${folder}, so this run stops; check in the cluster how far the operation got`,
       );
     if (!sameOwner(found.lease, self))
       throw new LockedError(
@@ -214,21 +214,21 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
     const { operations, problems } = list();
     const problem = problems.find((p) => p.container === null || p.container === draft.container);
     if (problem !== undefined)
-      throw new BlockedError(`no operation of ${draft.container} can begin: ${problem.message}`);
+      throw new BlockedError(`cannot start an operation on ${draft.container}: ${problem.message}`);
     const running = operations.find(
       (o) => o.container === draft.container && o.status === 'running' && !mayRunConcurrently(draft, o),
     );
     if (running !== undefined && isLeaseValid(running.lease, clock.now(), liveness))
       throw new LockedError(
         `operation ${running.id} of ${draft.container} is being executed by ${describeOwner(running.lease)}`,
-        { hint: 'wait for its end' },
+        { hint: 'wait for it to finish' },
       );
     if (running !== undefined)
       throw new BlockedError(
-        `operation ${running.id} of ${draft.container} was interrupted and has to be resumed before another begins; run \`failover ${draft.container} --resume ${running.id}\``,
+        `operation ${running.id} of ${draft.container} was interrupted and must be resumed before another can start; run \`proxwarden failover ${draft.container} --resume ${running.id}\``,
       );
     if (operations.some((o) => o.id === draft.id))
-      throw new FailedError(`there is an operation ${draft.id} already`);
+      throw new FailedError(`operation ${draft.id} already exists`);
     return operations.filter(isRunning);
   }
 
@@ -257,7 +257,7 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
         folder,
         `delete old journals in ${folder}`,
         error,
-        'the operation itself is recorded',
+        'the operation itself was recorded',
       );
     }
   }
@@ -282,7 +282,7 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
         const before = readOwn(op);
         admit?.(list().operations.filter(isRunning));
         if (before.status !== 'running' && op.status === 'running')
-          throw new Error(`bug: the ended operation ${op.id} was to run again`);
+          throw new Error(`bug: attempt to restart the ended operation ${op.id}`);
         const lease = ownLease();
         journalFile(join(folder, `${op.id}.json`)).write({ ...op, lease }, assertHeld);
         op.lease = lease;
@@ -293,12 +293,12 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
     load(id) {
       if (!OPERATION_ID.test(id))
         throw new InputError(
-          `"${id.slice(0, 80)}" is not an operation id; \`proxwarden status\` lists the last ones`,
+          `"${id.slice(0, 80)}" is not an operation id; \`proxwarden status\` lists recent operations`,
         );
       const found = readJournal(join(folder, `${id}.json`));
       if (found === null)
         throw new InputError(
-          `there is no operation ${id} in ${folder}; \`proxwarden status\` lists the last ones`,
+          `operation ${id} was not found in ${folder}; \`proxwarden status\` lists recent operations`,
         );
       return found;
     },

@@ -22,18 +22,18 @@ function planFile(dir: string, id: string): DurableJson<Plan> {
     schema: Plan,
     version: 1,
     what: 'plan',
-    advice: 'delete it and run `decide` again',
+    advice: 'delete it and run `proxwarden decide` again',
   });
 }
 
 /** Writes the plan and deletes old ones. Saving the same plan again renews its expiry time. Throws StateError. */
 export function savePlan(dir: string, plan: Plan, now: number): void {
-  if (!PLAN_ID.test(plan.id)) throw new Error(`bug: the plan id ${plan.id} can't be a file name`);
+  if (!PLAN_ID.test(plan.id)) throw new Error(`bug: the plan id ${plan.id} is not a valid file name`);
   const folder = join(dir, 'plans');
   try {
     createSubdirectory(folder, 0o700);
   } catch (error) {
-    throw fileFailure(folder, `make the folder ${folder}`, error);
+    throw fileFailure(folder, `create the directory ${folder}`, error);
   }
   planFile(dir, plan.id).write(plan);
   prune(dir, plan.id, now);
@@ -46,17 +46,17 @@ export function savePlan(dir: string, plan: Plan, now: number): void {
 export function loadPlan(dir: string, id: string, now: number): Plan {
   if (!PLAN_ID.test(id))
     throw new InputError(
-      `"${id.slice(0, 80)}" is not a plan id; \`decide\` prints the id of the plan that it has made`,
+      `"${id.slice(0, 80)}" is not a plan id; use the id that \`proxwarden decide\` prints`,
     );
   const file = planFile(dir, id);
   const plan = file.read();
   if (plan === null)
     throw new BlockedError(
-      `there is no plan ${id}; run \`proxwarden check\` and \`proxwarden decide\` and use the id that it prints`,
+      `plan ${id} does not exist; run \`proxwarden check\`, then \`proxwarden decide\`, and use the id that it prints`,
     );
   if (plan.id !== id)
     throw new StateError(
-      `plan ${file.path} is that of another id, ${plainText(plan.id, 80)}; delete it and run \`decide\` again`,
+      `plan ${file.path} contains a different id (${plainText(plan.id, 80)}); delete it and run \`proxwarden decide\` again`,
     );
   if (now >= plan.expiresAt)
     throw new BlockedError(
@@ -84,7 +84,7 @@ function prune(dir: string, currentId: string, now: number): void {
       if (index >= MAX_PLANS - 1 || now - expiresAt > RETAIN_EXPIRED_MS) rmSync(path, { force: true });
   } catch (error) {
     if (errnoOf(error) === undefined) throw error;
-    throw fileFailure(folder, `delete old plans in ${folder}`, error, 'the new plan is written');
+    throw fileFailure(folder, `delete old plans in ${folder}`, error, 'the new plan was saved');
   }
 }
 

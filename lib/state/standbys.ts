@@ -40,8 +40,8 @@ function standbysFile(dir: string): DurableJson<StandbysFile> {
   return new DurableJson(join(dir, 'standbys.json'), {
     schema: StandbysFile,
     version: 1,
-    what: 'record of standbys',
-    advice: 'move it away: the next `proxwarden standby refresh` writes it anew',
+    what: 'standby file',
+    advice: 'move the file away; the next `proxwarden standby refresh` recreates it',
     indent: 0,
   });
 }

@@ -57,7 +57,7 @@ export function openState(dir: string, { clock }: { readonly clock: Clock }): St
   const missingState = (): State => {
     if (seen)
       throw new StateError(
-        `state file ${file.path} has vanished while this run was using it — nothing is written in its place; see who removed it, or whether ${folder} is still mounted`,
+        `state file ${file.path} disappeared during this run and was not recreated; check whether it was deleted, or ${folder} was unmounted`,
       );
     return wasUsed(local) ? lostState(file.path, clock.now()) : emptyState();
   };
@@ -112,7 +112,7 @@ function stateFile(folder: string): DurableJson<State> {
   const packed = isOnClusterFs(folder);
   if (packed && tryLstat(join(folder, 'state.json')) !== undefined)
     throw new InputError(
-      `there is a state.json in ${folder}, where it is kept packed: run gzip ${join(folder, 'state.json')}, or move it away`,
+      `${folder} contains an uncompressed state.json, but state on the cluster file system is compressed; run \`gzip ${join(folder, 'state.json')}\`, or move the file away`,
     );
   return new DurableJson(join(folder, packed ? 'state.json.gz' : 'state.json'), {
     schema: State,
@@ -120,7 +120,7 @@ function stateFile(folder: string): DurableJson<State> {
     packed,
     what: 'state file',
     advice:
-      "restore it from a backup or move it away: the next run then begins paused, and the cluster's lineage lines rebuild what matters; counts, brakes and acknowledgements are lost",
+      'restore it from a backup, or move it away; the next run then starts paused and rebuilds the state from the lineage in the cluster, but failure counts, cooldowns and acknowledgments are lost',
   });
 }
 
@@ -137,16 +137,14 @@ function wasUsed(local: string): boolean {
  * automatic actions are paused until an operator has reviewed the situation.
  */
 function lostState(path: string, now: number): State {
-  const reason = `${path} is gone: put a backup of it back, or see that no pause, maintenance or error in it still matters`;
+  const reason = `${path} is missing; restore it from a backup, or check that no pause, maintenance or error state that it contained is still needed`;
   return { ...emptyState(), paused: { since: now, until: null, by: SYSTEM_AUTHOR, reason } };
 }
 
 /** A symlink is refused, since its target could be changed between two reads. */
 function refuseLink(folder: string): void {
   if (tryLstat(folder)?.isSymbolicLink() === true)
-    throw new InputError(
-      `the state folder ${folder} is a symbolic link; name the folder itself with --state`,
-    );
+    throw new InputError(`the state directory ${folder} is a symbolic link; specify its target with --state`);
 }
 
 /** Anyone who can write to the directory can trigger or prevent a failover. */
@@ -156,15 +154,15 @@ function ensureStateDirectory(folder: string): void {
     try {
       createDirectory(folder, 0o700);
     } catch (error) {
-      throw fileFailure(folder, `make the state folder ${folder}`, error);
+      throw fileFailure(folder, `create the state directory ${folder}`, error);
     }
     return;
   }
   if (!found.isDirectory())
-    throw new InputError(`the state folder ${folder} is not a folder; name another one with --state`);
+    throw new InputError(`the state path ${folder} is not a directory; specify another one with --state`);
   if ((found.mode & 0o022) !== 0)
     throw new InputError(
-      `the state folder ${folder} can be written by other users (mode ${(found.mode & 0o777).toString(8)}), who could cause or prevent failovers; run chmod go-w ${folder}`,
+      `the state directory ${folder} is writable by other users (mode ${(found.mode & 0o777).toString(8)}), who could cause or prevent failovers; run \`chmod go-w ${folder}\``,
     );
 }
 
@@ -173,6 +171,6 @@ function tryLstat(folder: string): Stats | undefined {
     return lstatSync(folder, { throwIfNoEntry: false });
   } catch (error) {
     if (errnoOf(error) === 'ENOTDIR') return undefined;
-    throw fileFailure(folder, `look at the state folder ${folder}`, error);
+    throw fileFailure(folder, `access the state directory ${folder}`, error);
   }
 }

@@ -36,8 +36,11 @@ export function fingerprintMismatch(socket: unknown, tls: Tls): string | null {
   if (shown !== undefined && tls.sha256.some((pin) => pin.toUpperCase() === shown)) return null;
   if (socket instanceof TLSSocket && tls.names?.some((name) => vouchedNames(socket).includes(name)) === true)
     return null;
-  const accepted = [...tls.sha256, ...(tls.names ?? []).map((name) => `a publicly trusted one for ${name}`)];
-  return `its certificate fingerprint is ${shown ?? 'missing'}, the inventory pins ${accepted.join(' and ')}`;
+  const accepted = [
+    ...tls.sha256,
+    ...(tls.names ?? []).map((name) => `a publicly trusted certificate for ${name}`),
+  ];
+  return `its certificate fingerprint is ${shown ?? 'missing'}, but the inventory pins ${accepted.join(' and ')}`;
 }
 
 /**
@@ -56,7 +59,7 @@ export function vouchedNames(socket: TLSSocket): string[] {
 /** Adds advice for the server's owner to the error of a failed handshake. */
 export function withCertificateHint(why: string): string {
   return /self-signed certificate|unable to (get|verify)\b.*\bcertificate/.test(why)
-    ? `${why}; if that server is yours, name its certificate: tls: { fingerprint: … }`
+    ? `${why}; if you trust this server, pin its certificate with tls: { fingerprint: … }`
     : why;
 }
 
@@ -79,8 +82,8 @@ function readCa(path: string): string {
     void new X509Certificate(pem);
     return pem;
   } catch (error) {
-    throw new InputError(`The CA file ${path} holds no certificate in PEM form.`, {
-      hint: 'On a Proxmox VE node it is /etc/pve/pve-root-ca.pem.',
+    throw new InputError(`The CA file ${path} contains no PEM certificate.`, {
+      hint: 'On a Proxmox VE node, the CA file is /etc/pve/pve-root-ca.pem.',
       cause: error,
     });
   }

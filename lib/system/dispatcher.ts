@@ -17,7 +17,7 @@ import { limitConnections } from './limit-connections.ts';
 const CONNECT = {
   timeout: 3000,
   lookup: ((name, options, callback) => {
-    const endWait = beginWait(`the name server to find ${name}`, 'cause');
+    const endWait = beginWait(`the DNS lookup of ${name}`, 'cause');
     lookup(name, options, (...answer) => {
       endWait();
       callback(...answer);
@@ -35,7 +35,7 @@ export async function endpointDispatcher(endpoint: string, tls: Tls): Promise<Di
   const url = new URL(endpoint);
   if (url.protocol !== 'https:')
     throw new InputError(
-      `${url.origin} is not https: there is no certificate to check, and what is secret would be readable on the way.`,
+      `${url.origin} does not use HTTPS, so the server cannot be verified and credentials would be sent unencrypted.`,
     );
   return limitConnections(new Pool(url.origin, { ...POOL, connect: connector(url.origin, tls) }));
 }
@@ -72,7 +72,7 @@ function pinned(origin: string, tls: Tls): buildConnector.connector {
       return callback(
         new FingerprintError(`${origin}: ${mismatch}.`, {
           outcome: 'not-sent',
-          hint: 'If its certificate was renewed, compare the new fingerprint on the node and put it into the inventory in place of the old one.',
+          hint: 'If the certificate was renewed, verify the new fingerprint on the node, then replace the old one in the inventory.',
         }),
         null,
       );

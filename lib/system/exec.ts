@@ -245,9 +245,9 @@ function notFound(error: unknown): Pick<ExecResult, 'notFound'> {
 
 function startFailure(error: unknown): string {
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
-  if (code === 'ENOENT') return 'not found, or the interpreter in its first line is not';
+  if (code === 'ENOENT') return 'not found (the file or its interpreter is missing)';
   if (code === 'EACCES' || code === 'EPERM') return 'not executable';
-  if (code === 'E2BIG') return 'its arguments are too long';
+  if (code === 'E2BIG') return 'argument list too long';
   return `could not be started: ${plainText(messageOf(error))}`;
 }
 

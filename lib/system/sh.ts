@@ -64,11 +64,14 @@ export function sh({ env, timeoutMs, signal }: ShOptions): Sh {
     }, timeoutMs);
     signal?.addEventListener('abort', kill, { once: true });
     try {
-      const { exitCode, stdout, stderr, cause } = await waitingFor(`${run.cmd.split(' ', 1)[0]} to end`, run);
+      const { exitCode, stdout, stderr, cause } = await waitingFor(
+        `${run.cmd.split(' ', 1)[0]} to finish`,
+        run,
+      );
       signal?.throwIfAborted();
       const ended = timedOut
         ? `timed out after ${formatDuration(timeoutMs)}`
-        : plainText(stderr, 300) || (cause?.message ?? `exit ${exitCode ?? 'by a signal'}`);
+        : plainText(stderr, 300) || (cause?.message ?? `exit ${exitCode ?? 'by signal'}`);
       const failure = exitCode === 0 ? null : ended;
       return { line: run.cmd, exitCode, stdout, stderr, timedOut, failure };
     } finally {

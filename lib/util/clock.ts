@@ -31,7 +31,7 @@ export const systemClock: Clock = {
 /** Thrown by `withDeadline` when the time is up. */
 export class DeadlineError extends Error {
   constructor(ms: number) {
-    super(`no answer within ${formatDuration(ms)}`);
+    super(`no response within ${formatDuration(ms)}`);
     this.name = 'DeadlineError';
   }
 }
@@ -46,7 +46,7 @@ const STALL_THRESHOLD_MS = 500;
  * The reason for cancelling a deadline's timer. It is shared, since abort() without a reason creates an exception each
  * time.
  */
-const TIMER_CANCELLED = new Error('it was in time');
+const TIMER_CANCELLED = new Error('timer cancelled');
 
 /** The reason a signal was aborted with, as an Error. */
 export function abortReason(signal: AbortSignal | undefined): Error {

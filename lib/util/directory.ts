@@ -51,5 +51,5 @@ function codeOf(error: unknown): unknown {
 }
 
 function cannotCreateError(folder: string): Error {
-  return Object.assign(new Error(`no folder can be made here: ${folder}`), { code: 'ENOENT' });
+  return Object.assign(new Error(`cannot create the directory ${folder}`), { code: 'ENOENT' });
 }

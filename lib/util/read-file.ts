@@ -7,7 +7,7 @@ const CHUNK_BYTES = 65_536;
 export class NotAFileError extends Error {
   readonly code = 'ENOTAFILE';
   constructor() {
-    super('it is not a regular file');
+    super('not a regular file');
   }
 }
 

@@ -19,11 +19,11 @@ export function parseDuration(text: string): number {
   const [, digits, unit] = /^(\d+)([a-z]+)$/.exec(text) ?? [];
   if (digits === undefined || !has(MS, unit)) {
     throw new InputError('is not a duration', {
-      hint: 'write a whole number with a unit: 500ms, 90s, 15m, 24h, 7d',
+      hint: 'use a whole number with a unit, such as 500ms, 90s, 15m, 24h, 7d',
     });
   }
   const ms = Number(digits) * MS[unit];
-  if (ms > LONGEST_MS) throw new InputError('is longer than ten years', { hint: 'write a shorter duration' });
+  if (ms > LONGEST_MS) throw new InputError('is longer than ten years', { hint: 'use a shorter duration' });
   return ms;
 }
 

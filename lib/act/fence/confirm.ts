@@ -32,12 +32,10 @@ export function resolveNode(inventory: Inventory, named: string): NodeRef {
   const [only, second] = found;
   if (only === undefined) {
     const names = Object.values(inventory.clusters).flatMap((cluster) => Object.keys(cluster.nodes));
-    throw new InputError(
-      `there is no node ${named} under nodes: in the inventory (${names.join(', ') || 'it has none'})`,
-    );
+    throw new InputError(`node ${named} is not in the inventory (nodes: ${names.join(', ') || 'none'})`);
   }
   if (second !== undefined)
-    throw new InputError(`${named} is a node of several clusters: name it CLUSTER/${named}`);
+    throw new InputError(`${named} exists in several clusters; specify it as CLUSTER/${named}`);
   return only;
 }
 
@@ -56,7 +54,7 @@ export async function confirmNodeOff(
   const manual = fences.find((f) => f.driver === 'manual');
   if (manual?.driver !== 'manual')
     throw new InputError(
-      `the inventory does not take a person's word for ${node}: add \`- manual\` to its fence`,
+      `the inventory does not allow manual fence confirmation for ${node}; add \`- manual\` to its fence list`,
     );
   const notes = await assertNotResponding(context, place);
   if (!despitePower) await assertNotPoweredOn(context, place);
@@ -76,9 +74,11 @@ function wrongPlugAdvice(before: readonly string[], left: readonly string[]): st
   if (before.length === 0) return [];
   return left.length > 0
     ? [
-        `it counts once you have also confirmed ${left.join(' and ')}: they went down together, and the machine that you have found off may be the other one`,
+        `this confirmation takes effect once you also confirm ${left.join(' and ')}, because the nodes went offline together and the machine that you found powered off may be the other one`,
       ]
-    : ['their fences count again once `proxwarden rehearse` has seen each of them take its own node down'];
+    : [
+        'their fence devices are trusted again once `proxwarden rehearse` has verified that each powers off the right node',
+      ];
 }
 
 /** Verifies that the node does not respond, in case its name was mistyped. Returns what could not be checked. */
@@ -87,30 +87,32 @@ async function assertNotResponding(
   { cluster, node }: NodeRef,
 ): Promise<string[]> {
   const api = apis.get(cluster);
-  if (api === undefined) return [`ProxWarden could not ask whether ${node} answers`];
+  if (api === undefined) return [`cannot check whether ${node} responds`];
   const views = await Promise.all(api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal })));
   const own = views.find((view) => view.ok && view.node === node);
-  if (own !== undefined) throw stillOnlineError({ cluster, node }, `its API answers at ${own.endpoint}`);
+  if (own !== undefined) throw stillOnlineError({ cluster, node }, `its API responds at ${own.endpoint}`);
   const quorate = views.find((view) => view.ok && view.quorate);
   if (quorate === undefined)
-    return [`ProxWarden could not ask whether ${node} answers: no quorate node of ${cluster} does`];
+    return [`cannot check whether ${node} responds, because no quorate node of ${cluster} is reachable`];
   api.useEndpoint(quorate.endpoint);
   let responds: boolean;
   try {
     responds = await api.nodeAnswers(node, { signal });
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
-    return [`ProxWarden could not ask whether ${node} answers: ${messageOf(error)}`];
+    return [`cannot check whether ${node} responds (${messageOf(error)})`];
   }
-  if (responds) throw stillOnlineError({ cluster, node }, `its API answers through ${quorate.endpoint}`);
+  if (responds) throw stillOnlineError({ cluster, node }, `its API responds through ${quorate.endpoint}`);
   return quorate.online.includes(node)
-    ? [`${cluster} still lists ${node} as online: your word counts once it does not, within ten seconds`]
+    ? [
+        `${cluster} still lists ${node} as online; the confirmation takes effect once the node is listed as offline, within ten seconds`,
+      ]
     : [];
 }
 
 function stillOnlineError({ cluster, node }: NodeRef, sign: string): BlockedError {
-  return new BlockedError(`${cluster}/${node} is not off: ${sign}`, {
-    hint: 'is it another node that is dead? `proxwarden check` shows what ProxWarden sees of them',
+  return new BlockedError(`${cluster}/${node} is not powered off: ${sign}`, {
+    hint: 'check the node name; `proxwarden check` shows which nodes are offline',
   });
 }
 
@@ -121,15 +123,18 @@ async function assertNotPoweredOn(context: ConfirmContext, place: NodeRef): Prom
     (read) => read.power === 'on',
   );
   if (on === undefined) return;
-  throw new BlockedError(`${cluster}/${node} has power: its ${on.driver} fence says on (${on.detail})`, {
-    hint: `switch it off first: \`proxwarden fence off ${node} --yes ${node}\`; if you have seen that it is off all the same, repeat with --despite-power`,
-  });
+  throw new BlockedError(
+    `${cluster}/${node} is powered on: its ${on.driver} fence device reports power on (${on.detail})`,
+    {
+      hint: `run \`proxwarden fence off ${node} --yes ${node}\` first; if you have verified that the node is powered off, repeat with --despite-power`,
+    },
+  );
 }
 
-/** Formats a confirmation for display: `noted: …`. */
+/** Formats a confirmation for display: `recorded: …`. */
 export function confirmationText({ by, node, at, validUntil, notes }: FenceConfirmation): string {
   return [
-    `noted: ${by} says that ${node} is off; it holds for ${formatUntil(validUntil, at)}, and only while ${node} is silent`,
+    `recorded: ${by} confirmed that ${node} is powered off; valid for ${formatUntil(validUntil, at)}, as long as ${node} does not respond`,
     ...notes.map((note) => `note: ${note}`),
   ].join('\n');
 }

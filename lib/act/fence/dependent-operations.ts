@@ -33,9 +33,12 @@ export async function operationsToCancel(context: ActContext, place: Target): Pr
   for (const { id, container, data, action } of forward) {
     const { cluster } = data.target ?? action?.target ?? place;
     if ((await lostQuorum(context, cluster)) === null)
-      throw new BlockedError(`${place.node} stays off: ${id} of ${container} rests on it`, {
-        hint: 'power it on when that has ended: `proxwarden status`',
-      });
+      throw new BlockedError(
+        `cannot power on ${place.node}: failover ${id} of ${container} relies on it being fenced`,
+        {
+          hint: 'retry when the failover has ended; `proxwarden status` shows its progress',
+        },
+      );
   }
   return forward;
 }
@@ -75,9 +78,9 @@ export async function revokeFenceProof(
 function refuseIfStarted(op: Operation, { node }: Target): void {
   if (hasRequestedStart(op))
     throw new BlockedError(
-      `${node} stays off: ${op.id} has requested the start of a copy of ${op.container}`,
+      `cannot power on ${node}: failover ${op.id} has already requested the start of a copy of ${op.container}`,
       {
-        hint: 'power it on when that has ended (`proxwarden status`); if the cluster has no quorum, bring another node back first',
+        hint: 'retry when the failover has ended (see `proxwarden status`); if the cluster has no quorum, bring another node online first',
       },
     );
 }

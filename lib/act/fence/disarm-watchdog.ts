@@ -32,11 +32,11 @@ export async function disarmWatchdog(
 ): Promise<string | null> {
   const { inventory, runtime, signal } = context;
   const shell = inventory.clusters[cluster]?.shell ?? null;
-  if (shell === null) return 'there is no root shell to close it with';
+  if (shell === null) return 'no root shell is configured';
   try {
     const api = await quorateApi(context, cluster);
     const unresponsive = await firstUnresponsiveNode(context, api);
-    if (unresponsive !== null) return `${unresponsive} does not answer`;
+    if (unresponsive !== null) return `${unresponsive} does not respond`;
     const what = `restart of the HA service of ${node}`;
     const sentAt = runtime.clock.now();
     await runShellCommand(context, api, { shell, nodes: [node], what, order: { kind: 'disarm' } });
@@ -45,7 +45,7 @@ export async function disarmWatchdog(
       what,
       poll: async () => ((await armedNodes(context, cluster)).includes(node) ? null : true),
     });
-    return isClosed === null ? 'it has been armed again' : null;
+    return isClosed === null ? 'the HA service armed it again' : null;
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     return messageOf(error);

@@ -35,7 +35,9 @@ export async function fenceNode(context: ActContext, guest: ProtectedGuest, at: 
     drivers: drivers.length,
     isOff: async () => {
       const already = findOffReading(await readAllPower(drivers, runtime, context.signal));
-      return already === null ? null : `${node} is off already (${already.driver}: ${already.detail})`;
+      return already === null
+        ? null
+        : `${node} is already powered off (${already.driver}: ${already.detail})`;
     },
     allowed: () => assertMayFence(context, guest, at),
   });
@@ -82,25 +84,22 @@ async function powerOff(
         : undefined;
     if (last.power === 'off' && against === undefined) {
       await recordPoweredOff(context, place);
-      return `${node} is off: ${driver.name} has read back ${last.detail}`;
+      return `${node} is fenced (${driver.name} reports ${last.detail})`;
     }
     if (against !== undefined) {
       failures.push(
-        `${driver.name}: off (${last.detail}), but ${against.driver} still says on (${against.detail})`,
+        `${driver.name} reports power off (${last.detail}), but ${against.driver} still reports power on (${against.detail})`,
       );
       continue;
     }
-    const order = trouble ?? 'told to switch off';
+    const order = trouble ?? 'power-off requested';
     failures.push(
-      `${driver.name}: ${order}${trouble !== null && last.power === 'unknown' ? '' : `, and the status still says ${last.power} (${last.detail})`}`,
+      `${driver.name}: ${order}${trouble !== null && last.power === 'unknown' ? '' : `, and the power status is still ${last.power} (${last.detail})`}`,
     );
   }
-  throw new BlockedError(
-    `${node} could not be powered off: ${failures.join('; ') || 'it has no fence driver'}`,
-    {
-      hint: manualFenceAdvice(place),
-    },
-  );
+  throw new BlockedError(`cannot fence ${node}: ${failures.join('; ') || 'no fence device is configured'}`, {
+    hint: manualFenceAdvice(place),
+  });
 }
 
 /** Whether a power-off command was sent during this outage and its result was never read back. */
@@ -141,12 +140,12 @@ async function assertMayFence(
   const now = runtime.clock.now();
   const forbidden =
     view === undefined
-      ? `cluster ${cluster} can't be seen`
+      ? `cluster ${cluster} is unreachable`
       : (fenceDoubt(state.read(), view, node)?.why ??
         whyNotFence({ inventory, observation, state: state.read() }, view, node) ??
         nodeInMaintenance({ state: state.read(), observation, now }, { cluster, node })?.why);
   if (forbidden !== undefined || view === undefined)
-    throw new BlockedError(`${node} is not powered off: ${forbidden ?? ''}`);
+    throw new BlockedError(`refusing to fence ${node}: ${forbidden ?? ''}`);
   const config = inventory.clusters[cluster];
   if (view.standalone && isPaired(config)) return [peerKey(config)];
   return view.nodes.filter((n) => n.online && n.name !== node).map((n) => n.name);

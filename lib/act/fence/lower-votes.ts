@@ -37,10 +37,11 @@ export async function lowerVotes(
   if (view?.quorate === true) return `${node} has quorum`;
   if (view?.leftAlone === undefined || view.leftAlone.other !== other)
     throw new BlockedError(
-      `${node} is not made writable: ${view?.problems.join('; ') ?? `${cluster} can't be seen`}`,
+      `refusing to lower the expected votes on ${node}: ${view?.problems.join('; ') ?? `cluster ${cluster} is unreachable`}`,
     );
   const not = whyNotContinueAlone(view, { inventory, observation, state: state.read() });
-  if (not !== null) throw new BlockedError(`${node} is not made writable: ${not.why}`, { hint: not.flip });
+  if (not !== null)
+    throw new BlockedError(`refusing to lower the expected votes on ${node}: ${not.why}`, { hint: not.flip });
   const proof = proofOf({
     copy: from,
     observation,
@@ -50,16 +51,19 @@ export async function lowerVotes(
     now: runtime.clock.now(),
   });
   if (proof.level < PROVEN_OFF)
-    throw new BlockedError(`${node} is not made writable: ${proofText(proof, from, guest.cluster)}`, {
-      hint: proof.raise.join('; '),
-    });
+    throw new BlockedError(
+      `refusing to lower the expected votes on ${node}: ${proofText(proof, from, guest.cluster)}`,
+      {
+        hint: proof.raise.join('; '),
+      },
+    );
   const api = apis.get(cluster);
-  if (api === undefined) throw new FailedError(`cluster ${cluster} is not in the inventory any more`);
+  if (api === undefined) throw new FailedError(`cluster ${cluster} is no longer in the inventory`);
   try {
     await runShellCommand(context, api, {
       shell: shellOf(context, cluster, 'lowerVotes: after-fence'),
       nodes: [node],
-      what: `lowering the votes that ${node} expects`,
+      what: `lowering of the expected votes on ${node}`,
       order: { kind: 'lower-votes', bootedAt },
     });
   } catch (error) {
@@ -67,7 +71,7 @@ export async function lowerVotes(
     if (!(error instanceof PveError) || error.outcome !== 'unknown') throw error;
   }
   await waitForQuorum(context, api, node);
-  return `${node} has quorum without ${other}: pvecm expected 1`;
+  return `${node} has quorum without ${other} (pvecm expected 1)`;
 }
 
 /** Throws FailedError when the node still has no quorum long after its votes were lowered. */
@@ -84,7 +88,7 @@ export async function waitForQuorum(
       throw new FailedError(
         `${node} has no quorum ${WRITABLE_WITHIN_MS / 1000} s after \`pvecm expected 1\``,
         {
-          hint: `\`pvecm status\` on ${node} says why`,
+          hint: `run \`pvecm status\` on ${node} to find the cause`,
         },
       );
     await runtime.clock.sleep(POLL_MS, signal);

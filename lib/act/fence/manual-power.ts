@@ -77,16 +77,16 @@ export async function powerOffManually(context: ActContext, request: PowerReques
     });
     if (driver.proves && read.power === 'off') {
       await recordPowerChange(context, place, 'off');
-      const text = `${node} is off: ${driver.name} has read back ${read.detail}`;
+      const text = `${node} is powered off (${driver.name} reports ${read.detail})`;
       return wasOnline ? `${text}${await waitUntilOffline(context, place, driver, seenBy)}` : text;
     }
     if (!driver.proves && trouble === null && read.power !== 'on')
-      return `${node} was told to shut down and is silent now (${driver.name}); that is no proof that it is off: make sure that it is, then \`proxwarden fence confirm ${cluster}/${node}\``;
+      return `${node} was asked to shut down (${driver.name}) and no longer responds, which does not prove that it is powered off; verify that, then run \`proxwarden fence confirm ${cluster}/${node}\``;
     failures.push(
-      `${driver.name}: ${trouble ?? 'told to switch off'}, and it says ${read.power} (${read.detail})`,
+      `${driver.name}: ${trouble ?? 'power-off requested'}, and the power status is ${read.power} (${read.detail})`,
     );
   }
-  throw new FailedError(`${node} could not be powered off: ${failures.join('; ')}`);
+  throw new FailedError(`cannot power off ${node}: ${failures.join('; ')}`);
 }
 
 /**
@@ -122,17 +122,19 @@ export async function powerOnManually(context: ActContext, request: PowerRequest
     });
     if (read.power === 'on') {
       await recordPowerChange(context, request.place, 'on');
-      return `${node} has power: ${driver.name} has read back ${read.detail}${request.force === true ? '' : '; it starts what it has, and the next run stops what has moved elsewhere'}`;
+      return `${node} is powered on (${driver.name} reports ${read.detail})${request.force === true ? '' : '; it will start its guests, and the next run stops any that have been failed over'}`;
     }
-    failures.push(`${driver.name}: ${trouble ?? 'ordered on'}, and it says ${read.power} (${read.detail})`);
+    failures.push(
+      `${driver.name}: ${trouble ?? 'power-on requested'}, and the power status is ${read.power} (${read.detail})`,
+    );
   }
   throw new FailedError(
-    `${node} could not be powered on: ${failures.join('; ') || 'no driver of it can switch on'}`,
+    `cannot power on ${node}: ${failures.join('; ') || 'none of its fence drivers supports power-on'}`,
   );
 }
 
 function waitingText({ id, container }: Operation): string {
-  return `the failover ${id} of ${container}, which is waiting for quorum`;
+  return `failover ${id} of ${container}, which is waiting for quorum`;
 }
 
 function preview(
@@ -142,7 +144,7 @@ function preview(
   drivers: readonly Candidate[],
 ): string {
   const means = drivers.map(({ name }) => name).join(', then ');
-  return [`would power ${node} ${turn} by ${means}`, ...consequences, 'nothing was switched'].join('; ');
+  return [`would power ${turn} ${node} using ${means}`, ...consequences].join('; ');
 }
 
 function assertNameConfirmed(
@@ -153,25 +155,25 @@ function assertNameConfirmed(
   const { cluster, node } = place;
   if (yes === node || yes === `${cluster}/${node}`) return;
   throw new InputError(
-    [`this powers ${node} ${turn}`, ...consequences].join('; ') +
+    [`this command powers ${turn} ${node}`, ...consequences].join('; ') +
       (yes === undefined ? '' : `; --yes names ${yes}, not ${node}`),
-    { hint: `type its name once more: \`proxwarden fence ${turn} ${node} --yes ${node}\`` },
+    { hint: `to confirm, run \`proxwarden fence ${turn} ${node} --yes ${node}\`` },
   );
 }
 
 /** Lists everything that goes down with the node. */
 function consequencesOf(view: ClusterView | null, name: string): string[] {
-  if (view === null || view.via === null) return ['what runs on it can’t be seen now'];
+  if (view === null || view.via === null) return ['its running guests cannot be listed now'];
   const node = view.nodes.find((n) => n.name === name);
   if (node === undefined) return [`${view.cluster} has no node ${name}`];
   const guests = view.guests.filter((g) => g.node === name && g.status === 'running');
   const running = guests.map((g) => `${guestLabel(g)} (${g.name})`);
   return [
-    `it is ${node.online ? 'online' : 'offline'}, and runs ${listed(running, 12) || 'nothing'}`,
+    `${name} is ${node.online ? 'online' : 'offline'} and runs ${listed(running, 12) || 'no guests'}`,
     ...(view.standalone || quorateWithout(view.nodes, name, undefined)
       ? []
-      : ['the other nodes have no quorum without it, unless a QDevice votes']),
-    ...(node.online ? ['what is protected there will be failed over'] : []),
+      : ['the other nodes lose quorum unless a QDevice votes']),
+    ...(node.online ? ['its protected guests will be failed over'] : []),
   ];
 }
 
@@ -206,8 +208,8 @@ function selectDrivers(
   if (found.length > 0) return found;
   throw new InputError(
     named === undefined
-      ? `the inventory names nothing that could switch ${node}: give it a fence`
-      : `${node} has no fence ${named} (${fencesOf(inventory, place).map(fenceName).join(', ') || 'none'})`,
+      ? `${node} has no fence device that can switch its power; add one to its fence list in the inventory`
+      : `${node} has no fence device ${named} (configured: ${fencesOf(inventory, place).map(fenceName).join(', ') || 'none'})`,
   );
 }
 
@@ -262,24 +264,21 @@ async function waitUntilOffline(
       const report = await witness?.ask();
       if (report !== undefined && report.result !== 'unreachable')
         throw new FailedError(
-          `the ${name} fence says off, but the other node does not confirm that ${node} is down: ${report.detail}`,
-          { hint: 'check whether that plug feeds the other node, or a switch' },
+          `the ${name} fence device reports power off, but the other node does not confirm that ${node} is down: ${report.detail}`,
+          { hint: 'check whether that plug powers the other node or a network switch' },
         );
       if (other === undefined && report === undefined)
         return views.length === 1
           ? ''
-          : '; nothing else of its cluster answers either, so the plug may be another one';
+          : '; no other node of the cluster responds either, so this may be the wrong plug';
       await state.update((s) => recordFenceVerified(s, `${cluster}/${node}`, config, runtime.clock.now()));
       return '';
     }
     if (runtime.clock.now() >= until) {
       await recordPowerChange(context, place, 'on');
-      throw new FailedError(
-        `the ${name} fence says off, and ${node} goes on answering: it does not take ${node} down`,
-        {
-          hint: 'is it the plug of another machine, is there a second power supply, or a battery?',
-        },
-      );
+      throw new FailedError(`the ${name} fence device reports power off, but ${node} still responds`, {
+        hint: 'check whether the plug belongs to another machine, or the node has a second power supply or a battery',
+      });
     }
     await runtime.clock.sleep(POLL_MS, signal);
   }

@@ -31,9 +31,9 @@ export async function refuseOutdatedBoot(context: ActContext, { cluster, node }:
   const newest = known.nodes.filter(({ name }) => guests.every(({ nodes }) => !nodes.includes(name)));
   const first = listed(newest.map(({ name }) => name));
   throw new BlockedError(
-    `${node} stays off: it missed the failover of ${listed(names)}, and would get quorum alone with its outdated configs and start guests with old data`,
+    `refusing to power on ${node}: it missed the failover of ${listed(names)}, and would gain quorum alone with outdated configs and start guests with old data`,
     {
-      hint: `start ${first} first, and wait for it to be online; if it can't boot, run \`proxwarden fence on ${node} --yes ${node} --force\`, wait until ${node} is online, then run \`proxwarden failover ${names.join(' ')}\``,
+      hint: `start ${first} first and wait until it is online; if it cannot boot, run \`proxwarden fence on ${node} --yes ${node} --force\`, wait until ${node} is online, then run \`proxwarden failover ${names.join(' ')}\``,
     },
   );
 }

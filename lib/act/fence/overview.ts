@@ -73,15 +73,19 @@ async function rowsOf(
   const key = `${place.cluster}/${place.node}`;
   switch (config.driver) {
     case 'ha-watchdog': {
-      if (view === null || view.via === null) return [row('unknown', 'no node with quorum answers')];
+      if (view === null || view.via === null) return [row('unknown', 'no quorate node responds')];
       const { power, detail } = readWatchdog(state.read().watchdogs[key], view, place.node);
       return [
-        row(power, detail, online === true && !isArmed(view, place.node) ? 'it would prove nothing' : null),
+        row(
+          power,
+          detail,
+          online === true && !isArmed(view, place.node) ? 'cannot prove that the node is fenced' : null,
+        ),
       ];
     }
     case 'pve': {
       const api = apis.get(place.cluster);
-      if (api === undefined || view?.via == null) return [row('unknown', 'no node with quorum answers')];
+      if (api === undefined || view?.via == null) return [row('unknown', 'no quorate node responds')];
       const { power, detail } = await createPveFence(api, place.node).status(signal);
       return [row(power, detail, await missingShutdownPrivilege(api, place.node, signal))];
     }
@@ -90,7 +94,11 @@ async function rowsOf(
       const shell = context.inventory.clusters[place.cluster]?.shell ?? null;
       if (api === undefined || shell === null)
         return [
-          row('unknown', 'the inventory names no shell for its cluster', 'it needs `shell:` beside `api`'),
+          row(
+            'unknown',
+            'no root shell is configured for the cluster',
+            'add `shell:` next to `api:` in the inventory',
+          ),
         ];
       const { power, detail } = await readPower(
         createSshFence({ api, shell, node: place.node }, runtime),
@@ -98,7 +106,7 @@ async function rowsOf(
         signal,
       );
       return [
-        row(power, detail, power === 'unknown' && online === true ? 'it could not power it off' : null),
+        row(power, detail, power === 'unknown' && online === true ? 'cannot power off the node' : null),
       ];
     }
     case 'manual': {
@@ -108,8 +116,8 @@ async function rowsOf(
       const message = `confirmed by ${confirmation.by} ${formatAgo(confirmation.at, now)}`;
       return [
         confirmation.leftMs > 0
-          ? row('off', `${message}, holds for ${formatUntil(now + confirmation.leftMs, now)}`)
-          : row('unknown', `${message}, void: ${confirmation.void}`),
+          ? row('off', `${message}, valid for ${formatUntil(now + confirmation.leftMs, now)}`)
+          : row('unknown', `${message}, no longer valid (${confirmation.void})`),
       ];
     }
   }
@@ -132,8 +140,8 @@ async function missingShutdownPrivilege(
 }
 
 function switchProblem(power: FenceRow['power'], online: boolean | null): string | null {
-  if (power === 'unknown') return 'it could not prove anything';
+  if (power === 'unknown') return 'cannot prove that the node is fenced';
   if (power === 'off' && online === true)
-    return 'it says off, and the node is online: another plug, or a wrong field';
+    return 'reports power off while the node is online (wrong plug or wrong field)';
   return null;
 }

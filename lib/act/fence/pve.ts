@@ -14,8 +14,8 @@ export function createPveFence(api: PveApi, node: string): PowerSwitch {
     async status(signal) {
       try {
         return (await api.nodeAnswers(node, { signal }))
-          ? { power: 'on', detail: 'its API answers' }
-          : { power: 'unknown', detail: 'its API is silent, which proves nothing' };
+          ? { power: 'on', detail: 'the node API responds' }
+          : { power: 'unknown', detail: 'the node API does not respond, which does not prove power off' };
       } catch (error) {
         rethrowUnlessRequestFailed(error, signal);
         return { power: 'unknown', detail: messageOf(error) };

@@ -68,23 +68,25 @@ async function forceQuorum(
   const [dependent] = operationsRelyingOnFence(context, { cluster, node });
   if (dependent !== undefined)
     throw new FailedError(
-      `${node} gets no quorum yet: ${dependent.container} is being moved away from it as from a dead node (${dependent.id})`,
+      `not restoring quorum on ${node} yet, because failover ${dependent.id} of ${dependent.container} relies on ${node} being down`,
     );
   const api = apis.get(cluster);
   const shell = shellOf(context, cluster, 'lowerVotes: after-fence');
   // The other node may have been powered on since the poll.
   const drivers = fenceDrivers(fencesOf(inventory, { cluster, node: other }), runtime);
   if (api === undefined || findOffReading(await readAllPower(drivers, runtime, signal)) === null)
-    throw new FailedError(`${node} gets no quorum: the plug of ${other} does not say off any more`);
+    throw new FailedError(
+      `refusing to restore quorum on ${node}: the plug of ${other} no longer reports power off`,
+    );
   await recordQuorumRequest(
     context,
     cluster,
-    `\`pvecm expected 1\` on ${node}: it had quorum alone, and ${other} has been off since`,
+    `running \`pvecm expected 1\` on ${node}, because it last had quorum alone and ${other} has been powered off since`,
   );
   const result = await runtime.shell({ shell, node, host, order: { kind: 'lower-votes', bootedAt }, signal });
-  if (result.kind === 'not-sent') throw new FailedError(`${node} gets no quorum: ${result.why}`);
+  if (result.kind === 'not-sent') throw new FailedError(`cannot restore quorum on ${node}: ${result.why}`);
   await waitForQuorum(context, api, node);
-  report(context, 'info', `${node} has quorum without ${other}, and starts its guests`);
+  report(context, 'info', `${node} has quorum without ${other} and is starting its guests`);
 }
 
 /** Records the quorum request on disk before it is sent, and reports it once. */

@@ -45,7 +45,7 @@ export async function beginFenceAttempt(attempt: FenceAttempt): Promise<string |
       // A crashed process leaves `trying` set, which does not show that the fence failed.
       if (waitedFor !== null && record?.failed !== undefined && record.trying === undefined)
         throw new BlockedError(
-          `${place} is still on after the failover of ${waitedFor} has tried to power it off: it is not tried again at once`,
+          `the failover of ${waitedFor} has just failed to fence ${place}, so fencing is not retried yet`,
           { hint: manualFenceAdvice(place) },
         );
       if (await claim(attempt, await attempt.allowed(), fenced)) return null;
@@ -56,7 +56,7 @@ export async function beginFenceAttempt(attempt: FenceAttempt): Promise<string |
 
 /** Advice for the operator when no fence powers a node off. The fences may keep reporting power on. */
 export function manualFenceAdvice(place: string): string {
-  return `pull its power cord, then type \`proxwarden fence confirm ${place} --despite-power\``;
+  return `unplug the node's power cord, then run \`proxwarden fence confirm ${place} --despite-power\``;
 }
 
 /** Ends the attempt, so that the waiting failovers continue. */

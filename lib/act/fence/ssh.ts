@@ -34,14 +34,14 @@ export function createSshFence(
     async status(signal) {
       const result = await runCommand({ kind: 'greet' }, signal);
       if (result.kind === 'ended' || result.kind === 'begun')
-        return { power: 'on', detail: 'it gives a root shell' };
-      return { power: 'unknown', detail: `${result.why}, which proves nothing` };
+        return { power: 'on', detail: 'the root shell responds' };
+      return { power: 'unknown', detail: `${result.why}, which does not prove power off` };
     },
     async off(signal) {
       const result = await runCommand({ kind: 'power-off' }, signal);
       if (result.kind === 'ended' && result.exitCode === 0) return;
       const why = result.kind === 'ended' ? result.output : result.kind === 'begun' ? '' : result.why;
-      throw new FailedError(`${node} is not powered off over ssh: ${why}`, {
+      throw new FailedError(`cannot power off ${node} over SSH: ${why}`, {
         hint: 'hint' in result ? result.hint : undefined,
       });
     },

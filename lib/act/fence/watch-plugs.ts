@@ -31,7 +31,7 @@ export async function watchPlugs(context: ActContext, { clusters }: Observation)
       const place = `${target.cluster}/${target.node}`;
       if (waitsForRehearsal(state, place) || !(await misreports(context, target))) return;
       await context.state.update((s) => distrustFences(s, place, context.runtime.clock.now()));
-      const text = `the fence of ${target.node} reports off while ${target.node} responds, and is distrusted until \`proxwarden rehearse ${target.node}\` passes`;
+      const text = `the fence device of ${target.node} reports power off while the node responds; the device is not trusted until \`proxwarden rehearse ${target.node}\` passes`;
       context.reporter.report({ kind: 'note', level: 'warn', container: null, text });
     }),
   );

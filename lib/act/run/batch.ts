@@ -44,7 +44,7 @@ export async function executeDecisions(
     for (;;) {
       waiting = await beginAll(context, waiting, begun);
       if (waiting.length === 0 || (running.size === 0 && clock.now() >= until)) break;
-      const active = reportWaiting(context, waiting, reported, 'it begins when that is over');
+      const active = reportWaiting(context, waiting, reported, 'starting when a slot is free');
       await waitForSlotChange(
         context,
         active.every(({ id }) => ownIds.has(id)),
@@ -60,7 +60,7 @@ export async function executeDecisions(
   await Promise.all(running);
   reportOtherOutcomes(context, errors);
   if (errors.length > 0) throw errors[0];
-  reportWaiting(context, waiting, reported, 'the next run goes on');
+  reportWaiting(context, waiting, reported, 'the next run retries');
 }
 
 /** Reports the errors of the other operations, because only the first can be thrown. */
@@ -117,8 +117,8 @@ function reportWaiting(
   for (const { guest, decision } of waiting) {
     if (reported.has(guest.name) || decision.action === null) continue;
     reported.add(guest.name);
-    const why = whyQueued(context, decision.action, active) ?? 'another run was quicker';
-    const text = `waits for its turn: ${why}; ${then}`;
+    const why = whyQueued(context, decision.action, active) ?? 'another run took the slot';
+    const text = `queued (${why}); ${then}`;
     context.reporter.report({ kind: 'note', level: 'info', container: guest.name, text });
   }
   return active;

@@ -34,18 +34,18 @@ export async function forgetGuest(
   const named = getOwn(inventory.guests, name);
   if (named !== undefined)
     throw new InputError(
-      `${name} is in the inventory (${named.file}:${named.line}), so it is not forgotten`,
+      `cannot forget ${name} because it is still in the inventory (${named.file}:${named.line})`,
       {
-        hint: 'remove it there first; `mode: off` leaves it alone meanwhile',
+        hint: 'remove it from the inventory first, or set `mode: off` to make ProxWarden ignore it',
       },
     );
-  refuseBusy(context, { name }, 'the next `proxwarden check-and-failover` ends it');
+  refuseBusy(context, { name }, 'run `proxwarden check-and-failover` to finish the operation');
   const before = state.read();
   const observation = await observe({ inventory, state: before, apis, runtime, signal });
   const found = trackedGuests(inventory, observation, before).find((f) => f.guest.name === name);
   if (found === undefined && before.followed[name] === undefined)
-    throw new InputError(`ProxWarden does not follow ${name}`, {
-      hint: '`proxwarden status` lists what has left the inventory after a failover',
+    throw new InputError(`ProxWarden does not track ${name}`, {
+      hint: '`proxwarden status` lists the guests that were removed from the inventory after a failover',
     });
   const cached = before.containers[name]?.current ?? null;
   const seen = found === undefined ? [] : [found.copies.current, ...found.copies.pending];
@@ -74,8 +74,8 @@ function autostartBlockText(observation: Observation, { cluster, node, vmid, typ
   const view = observation.clusters[cluster];
   const sid = haSid({ vmid, type });
   if (view !== undefined && (findGuard(view, { node, vmid })?.entry ?? null) !== null)
-    return `the HA guard ${sid} stays: \`ha-manager remove ${sid}\` on a node lifts it`;
+    return `its autostart block remains; to remove it, run \`ha-manager remove ${sid}\` on any node`;
   const detail = detailOf(view, { node, vmid });
-  if (detail === undefined) return `${node} does not answer: whether it starts there is not known`;
+  if (detail === undefined) return `${node} does not respond, so the copy's onboot setting is unknown`;
   return detail.onboot ? 'it has onboot=1 and starts with its node' : 'it has onboot=0';
 }

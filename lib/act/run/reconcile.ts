@@ -125,12 +125,12 @@ function observeModeFindings(
 ): ReconcileFinding[] {
   return copies.superseded.flatMap((old) => {
     const finding = returnedCopyFinding(guest, copies, old, observation);
-    return finding === null ? [] : [withoutAction(finding, 'mode: observe never acts')];
+    return finding === null ? [] : [withoutAction(finding, 'the guest has mode: observe')];
   });
 }
 
 function withoutAction(finding: ReconcileFinding, why: string): ReconcileFinding {
-  return { ...finding, text: `${why}, so nothing is done of this: ${finding.text}`, act: null };
+  return { ...finding, text: `${finding.text}; no action taken because ${why}`, act: null };
 }
 
 /**
@@ -161,7 +161,7 @@ function trackedGuestFindings(
       ...acts,
       {
         container: guest.name,
-        text: `it is not in the inventory any more; ${current === null ? 'which of its copies is current is not known' : `${copyName(current)} is its current copy`}${oldCopies === '' ? '' : `, ${oldCopies} ${superseded.length === 1 ? 'is' : 'are'} still kept down`}: put it back, or \`proxwarden forget ${guest.name}\``,
+        text: `no longer in the inventory; ${current === null ? 'its current copy is unknown' : `its current copy is ${copyName(current)}`}${oldCopies === '' ? '' : `, and ${oldCopies} ${superseded.length === 1 ? 'is' : 'are'} still kept stopped`}; add the guest again, or run \`proxwarden forget ${guest.name}\``,
         act: null,
       },
     ];
@@ -175,18 +175,19 @@ function trackedGuestObstacle(
   { observation, state, claimed }: { observation: Observation; state: State; claimed: ReadonlySet<string> },
 ): string | null {
   const { guest, copies } = trackedGuest;
-  if (trackedGuest.why === 'removed' && guest.mode === 'observe') return 'mode: observe never acts';
+  if (trackedGuest.why === 'removed' && guest.mode === 'observe') return 'the guest has mode: observe';
   if (!isProvenCopy(trackedGuest, old, observation, state))
-    return `ProxWarden can't tell whether it is that of ${guest.name}`;
+    return `ProxWarden cannot verify that this copy belongs to ${guest.name}`;
   const status = currentStatus(trackedGuest, observation);
   const current = copies.current === null ? 'the current copy' : copyName(copies.current);
   const running = observation.clusters[old.cluster]?.details.some(
     (d) => d.node === old.node && d.vmid === old.vmid && d.status === 'running',
   );
   // If an older copy is the only one running, someone may have put it back into service.
-  if (running === true && status === 'stopped') return `${current} is stopped, so it runs alone`;
+  if (running === true && status === 'stopped')
+    return `${current} is stopped and this is the only running copy`;
   return claimed.has(`${old.cluster}/${old.vmid}`) && status !== 'running'
-    ? `the inventory gives ${guestLabel(old)} to another name, and ${current} is not seen to run`
+    ? `the inventory lists ${guestLabel(old)} under another name, and ${current} is not known to be running`
     : null;
 }
 
@@ -251,7 +252,7 @@ export async function reconcile(
     const suspension =
       finding.act === null || finding.neverTwo === true ? null : suspensionOf(finding.container);
     if (suspension !== null) {
-      const text = `${finding.text}: not done, ${suspension.evidence}`;
+      const text = `${finding.text}; postponed (${suspension.evidence})`;
       context.reporter.report({ kind: 'note', level: 'info', container: finding.container, text });
       if (suspension.gate === 'pause') left.add(finding);
       return;

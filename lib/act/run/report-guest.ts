@@ -12,12 +12,12 @@ export function remindStillStopped(
   { stoppedByHand, stoppedSince }: GuestState,
   now: number,
 ): void {
-  const since = stoppedSince === null ? '' : `, for ${formatSince(stoppedSince, now)}`;
+  const since = stoppedSince === null ? '' : ` for ${formatSince(stoppedSince, now)}`;
   reporter.report({
     kind: 'note',
     level: 'warn',
     container,
-    text: `still stopped by hand${since} (${stoppedByHand ?? ''}): it is left alone until somebody starts it`,
+    text: `manually stopped${since} (${stoppedByHand ?? ''}); ProxWarden takes no action until you start the guest`,
   });
 }
 
@@ -39,7 +39,7 @@ export function reportKindChange(
     kind: 'note',
     level: 'warn',
     container,
-    text: `it is ${guestLabel(current)} on ${current.node} now, and was ${guestLabel(was)} on ${was.node}: backups of that are not used any more`,
+    text: `changed from ${guestLabel(was)} on ${was.node} to ${guestLabel(current)} on ${current.node}; backups of ${guestLabel(was)} are no longer used`,
   });
 }
 

@@ -93,14 +93,14 @@ function failbackRoute(
 ): FailbackRoute {
   const { name } = guest;
   const found = assessments.find((a) => a.guest.name === name);
-  if (found === undefined) throw new InputError(`${name} is mode: off`);
+  if (found === undefined) throw new InputError(`${name} has mode: off in the inventory`);
   const { copies, verdict } = found;
   const home = homeOf(guest, copies, observation);
   if (home === null)
     throw new BlockedError(
-      `${name}: which node is its home is not known: ${copies.current === null ? 'it is not seen in its cluster' : 'its original is gone'}`,
+      `${name}: the home node is unknown because ${copies.current === null ? 'the guest was not found in its cluster' : 'the original no longer exists'}`,
       {
-        hint: `write \`home: NODE\` for ${name} in the inventory, or \`proxwarden failover ${name} --planned --to NODE\``,
+        hint: `set \`home: NODE\` for ${name} in the inventory, or run \`proxwarden failover ${name} --planned --to NODE\``,
       },
     );
   const { current } = copies;
@@ -120,7 +120,7 @@ function failbackRequest({ guest, home }: FailbackRoute): FailoverRequest {
 function withFailbackGate(decision: Decision, { wanted }: FailbackRoute): Decision {
   const gates = [...decision.gates, wanted];
   if (decision.kind !== 'blocked' && !wanted.ok) return stopAt(decision, 'blocked', wanted);
-  const why = decision.kind === 'failover' ? `back home: ${decision.why}` : decision.why;
+  const why = decision.kind === 'failover' ? `${decision.why} (failback to the home node)` : decision.why;
   return { ...decision, why, gates };
 }
 
@@ -155,7 +155,7 @@ async function decideOn(
     pendingCopies,
     request: prepared.request,
   });
-  if (decision === undefined) throw new InputError(`${request.container} is mode: off`);
+  if (decision === undefined) throw new InputError(`${request.container} has mode: off in the inventory`);
   return withVmidAndSettings(context, decision, prepared.gate, seen);
 }
 
@@ -170,7 +170,7 @@ export async function decideRequests(
 
 async function observeGuests(context: ActContext, guests: readonly ProtectedGuest[]): Promise<Snapshot> {
   const off = guests.find(({ mode }) => mode === 'off');
-  if (off !== undefined) throw new InputError(`${off.name} is mode: off`);
+  if (off !== undefined) throw new InputError(`${off.name} has mode: off in the inventory`);
   const observation = await observeGuestsFresh(context, guests);
   return { observation, state: await applyObservation(context, observation, { count: false }) };
 }

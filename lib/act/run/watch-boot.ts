@@ -80,7 +80,7 @@ export async function planBootWatch(
   const delay = state.read().pairChecks?.[`${cluster}/${place.node}`]?.onbootDelay;
   if (mayCut && delay !== undefined && delay < ONBOOT_DELAY_SECONDS)
     throw new BlockedError(
-      `${place.node} stays off: its start delay is ${delay} s, so it would start the old copies of ${listed(guests.map(({ name }) => name))}`,
+      `refusing to power on ${place.node}: its start delay is only ${delay} s, so it would start the old copies of ${listed(guests.map(({ name }) => name))}`,
       { hint: offlineRepairHint(place, null) },
     );
   return { place, api, guests, mayCut, hasDelay: delay !== undefined };
@@ -95,7 +95,7 @@ export async function watchBoot(context: ActContext, watch: BootWatch): Promise<
   const { clock } = runtime;
   const { place, api, mayCut, hasDelay } = watch;
   const names = listed(watch.guests.map(({ name }) => name));
-  const cutText = `; if that fails before ${place.node} starts its guests, its power is cut again (--keep-power prevents that)`;
+  const cutText = `; if that fails before ${place.node} starts its guests, it is powered off again (--keep-power prevents that)`;
   note(
     context,
     `waiting for ${place.node} to boot, to set onboot=0 on the old copies of ${names}${mayCut ? cutText : ''}`,
@@ -122,7 +122,7 @@ export async function watchBoot(context: ActContext, watch: BootWatch): Promise<
       const isStuck = exposed?.some((copy) => copy.isStuck) === true;
       if (isStuck && mayCut && isPending) throw await cutPower(context, watch, exposed);
       if (isStuck && !wasStuck)
-        note(context, `${problemText(place, exposed)}: ${consoleSteps(place, exposed)}`);
+        note(context, `${problemText(place, exposed)}; ${consoleSteps(place, exposed)}`);
     } else if ((await pingNode(runtime, hostIn(endpoint), signal)) !== true) offNetworkAt = polledAt;
     const sinceOnNetwork = clock.now() - offNetworkAt;
     const isDelayEnding =
@@ -132,7 +132,7 @@ export async function watchBoot(context: ActContext, watch: BootWatch): Promise<
       throw await cutPower(context, watch, exposed);
     if (clock.now() - begun >= WATCH_MS)
       throw new FailedError(
-        `${place.node} has had power for ${formatDuration(WATCH_MS)}, and may start the old copies of ${names}: ${problemText(place, exposed)}`,
+        `${place.node} has been powered on for ${formatDuration(WATCH_MS)}, and may start the old copies of ${names}: ${problemText(place, exposed)}`,
         {
           hint: `${consoleSteps(place, exposed)}; or run \`proxwarden fence off ${place.node} --yes ${place.node}\``,
         },
@@ -200,11 +200,14 @@ async function cutPower(
 ): Promise<BlockedError> {
   const { node } = place;
   const problem = problemText(place, exposed);
-  note(context, `cutting the power of ${node} before it starts its guests: ${problem}`);
+  note(context, `powering off ${node} before it starts its guests: ${problem}`);
   await powerOffManually(context, { place, yes: node, driver: undefined, dryRun: false });
-  return new BlockedError(`${node} is off again, since it would have started old copies: ${problem}`, {
-    hint: offlineRepairHint(place, exposed),
-  });
+  return new BlockedError(
+    `${node} was powered off again because it would have started old copies: ${problem}`,
+    {
+      hint: offlineRepairHint(place, exposed),
+    },
+  );
 }
 
 function offlineRepairHint(place: Target, exposed: readonly ExposedCopy[] | null): string {
@@ -219,7 +222,7 @@ function problemText({ node }: Target, exposed: readonly ExposedCopy[] | null): 
   return exposed
     .map(({ copy, isStuck }) =>
       isStuck
-        ? `${guestLabel(copy)} is locked by an interrupted backup, and a token can't unlock it`
+        ? `${guestLabel(copy)} is locked by an interrupted backup, and an API token cannot unlock it`
         : `${guestLabel(copy)} could not be set to onboot=0 and stopped`,
     )
     .join('; ');

@@ -64,9 +64,10 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
       return ended(0, `booted ${core.seconds() - up}\nup ${up}\nvotes ${votersOf(world)}`);
     }
     case 'lower-votes':
-      if (votersOf(world) !== 'nodes') return refuse('others than the two nodes vote');
+      if (votersOf(world) !== 'nodes')
+        return refuse('/etc/pve/corosync.conf configures a QDevice or two_node: 1');
       if (Math.abs(nodes.get(node).bootedAt - order.bootedAt) > SAME_BOOT_MS)
-        return refuse(`${node} has booted since it was last seen with quorum`);
+        return refuse(`${node} has rebooted since it was last seen with quorum`);
       nodes.expectOne(node);
       return ended(0);
     case 'stop-task': {
@@ -78,9 +79,9 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
       const { vmid } = order;
       if (!nodes.quorate(node)) return refuse(`${node} has no quorum`);
       const text = cfs.read(node, vmid);
-      if (text === null) return refuse(`${node} has no config of guest ${vmid}`);
+      if (text === null) return refuse(`${node} has no config for guest ${vmid}`);
       if (world.tasks.list().some((t) => t.node === node && t.type === 'vzdump' && world.tasks.isRunning(t)))
-        return refuse(`a backup runs on ${node}`);
+        return refuse(`a backup is running on ${node}`);
       if (!isLockedByBackup(guests.kindOf(vmid), parseConfig(text))) return ended(0);
       if (
         world.tasks.list().some((t) => t.node === node && t.id === String(vmid) && world.tasks.isRunning(t))
@@ -96,11 +97,11 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
       const text = cfs.read(node, vmid);
       if (text === null) return ended(0);
       if (!LEFT_BY_RESTORE[guests.kindOf(vmid)](text))
-        return refuse(`${nameOfGuest(vmid)} on ${node} is more than what a restore has left`);
+        return refuse(`${nameOfGuest(vmid)} on ${node} is not a partial restore`);
       if (
         world.tasks.list().some((t) => t.node === node && t.id === String(vmid) && world.tasks.isRunning(t))
       )
-        return refuse(`the restore of ${nameOfGuest(vmid)} is still at work on ${node}`);
+        return refuse(`the restore of ${nameOfGuest(vmid)} is still running on ${node}`);
       for (const disk of world.storages.disks.filter((candidate) => candidate.vmid === vmid))
         world.storages.removeDisk(disk.volid, node);
       const left = nameOfGuest(vmid);
@@ -114,7 +115,7 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
     case 'read-config': {
       const text = cfs.file(order.path);
       return text === null
-        ? refuse(`there is no /etc/pve/${order.path}`)
+        ? refuse(`/etc/pve/${order.path} does not exist`)
         : ended(0, `${sha1(text)}  -\n${text}`);
     }
     case 'move-config': {
@@ -122,14 +123,14 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
       await nodes.settled(node);
       if (!nodes.quorate(node)) return refuse(`${node} has no quorum`);
       const text = cfs.file(from);
-      if (text === null) return cfs.file(to) === null ? refuse(`there is no /etc/pve/${from}`) : ended(0);
-      if (cfs.file(to) !== null) return refuse(`there is a /etc/pve/${to} already`);
-      if (sha1(text) !== order.sha1) return refuse(`/etc/pve/${from} is not the file that was looked at`);
+      if (text === null) return cfs.file(to) === null ? refuse(`/etc/pve/${from} does not exist`) : ended(0);
+      if (cfs.file(to) !== null) return refuse(`/etc/pve/${to} already exists`);
+      if (sha1(text) !== order.sha1) return refuse(`/etc/pve/${from} has changed since it was read`);
       try {
         world.statd.note();
         cfs.rename(from, to);
       } catch (error) {
-        return refuse(`/etc/pve/${from} can't be moved: ${error instanceof Error ? error.message : ''}`);
+        return refuse(`cannot move /etc/pve/${from}: ${error instanceof Error ? error.message : ''}`);
       }
       core.event(`/etc/pve: ${from} moved to ${to}`);
       core.changed();
@@ -141,8 +142,8 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
       if (!nodes.quorate(node)) return refuse(`${node} has no quorum`);
       const text = cfs.file(path);
       const config = parseConfigPath(path);
-      if (text === null || config === null) return refuse(`there is no /etc/pve/${path}`);
-      if (sha1(text) !== order.sha1) return refuse(`/etc/pve/${path} is not the file that was looked at`);
+      if (text === null || config === null) return refuse(`/etc/pve/${path} does not exist`);
+      if (sha1(text) !== order.sha1) return refuse(`/etc/pve/${path} has changed since it was read`);
       cfs.write(config.node, config.vmid, withOnboot(text, order));
       core.event(`/etc/pve: ${path} gets onboot: ${Number(order.onboot)}`);
       core.changed();
@@ -150,22 +151,23 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
     }
     case 'disarm': {
       if (!nodes.quorate(node)) return refuse(`${node} has no quorum`);
-      if (nodes.all().some(({ member }) => !member)) return refuse(`${node} does not see all other nodes`);
+      if (nodes.all().some(({ member }) => !member)) return refuse(`${node} cannot reach all other nodes`);
       const entry = [...world.ha.resources.values()].find(({ vmid }) => cfs.find(vmid) === node);
-      if (entry !== undefined) return refuse(`the HA manager has an entry of guest ${entry.vmid} on ${node}`);
+      if (entry !== undefined)
+        return refuse(`the HA manager has an entry for guest ${entry.vmid} on ${node}`);
       world.watchdog.restart(node);
       core.event(`node ${node}: pve-ha-lrm restarted`);
       return ended(0);
     }
     case 'ask-copy': {
       const services = guests.inside(node, order.vmid);
-      if (services === null) return refuse(`${nameOfGuest(order.vmid)} does not run on ${node}`);
+      if (services === null) return refuse(`${nameOfGuest(order.vmid)} is not running on ${node}`);
       return ended(0, answerOf(order.ask, services));
     }
     case 'ask-vm': {
       const copy = guests.copy(node, order.vmid);
       if (copy?.kind !== 'qemu')
-        return refuse(`VM ${order.vmid} does not run on ${node}, or has no network card`);
+        return refuse(`VM ${order.vmid} is not running on ${node}, or has no network interface`);
       guests.setApart(copy);
       // The VM has its address only after its OS has booted.
       if (!guests.isBooted(copy)) return ended(0, 'closed No route to host');
@@ -173,7 +175,7 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
     }
     case 'forget-vm': {
       if (guests.copy(node, order.vmid) !== undefined)
-        return refuse(`VM ${order.vmid} still runs on ${node}`);
+        return refuse(`VM ${order.vmid} is still running on ${node}`);
       if (guests.namespaces.delete(`${node}/${order.vmid}`))
         core.event(`${node}: network of VM ${order.vmid} removed`);
       return ended(0);
@@ -186,9 +188,10 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
       const { vmid } = order;
       if (!nodes.quorate(node)) return refuse(`${node} has no quorum`);
       const owner = cfs.find(vmid);
-      if (owner === node) return refuse(`${nameOfGuest(vmid)} has its config on ${node}: it is no orphan`);
+      if (owner === node)
+        return refuse(`${nameOfGuest(vmid)} has its config on ${node}, so it is not an orphan`);
       if (owner === null)
-        return refuse(`no node has a config of ${nameOfGuest(vmid)}: it may be the only copy`);
+        return refuse(`no node has a config for ${nameOfGuest(vmid)}, so it may be the only copy`);
       const program = guests.kindOf(vmid) === 'lxc' ? 'lxc-stop' : 'kill';
       if (guests.copy(node, vmid) === undefined) return ended(2, `${program}: ${vmid}: it is not running`);
       guests.ended(node, vmid, program === 'kill' ? 'ended by SIGTERM' : 'ended by lxc-stop -k');

@@ -11,15 +11,16 @@ export async function agentAttempt(
   spec: GuestProbe,
   { deps, signal, markAlive, setWaitReason }: Attempt,
 ): Promise<AttemptOutcome> {
-  if (deps.pingAgent === undefined) throw new ProbeError('no cluster can be asked from here', false, true);
-  setWaitReason('no node has said whether its guest agent answers');
+  if (deps.pingAgent === undefined)
+    throw new ProbeError('no cluster API is available for this check', false, true);
+  setWaitReason('no node reported the status of the guest agent');
   try {
     await deps.pingAgent(spec, signal);
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     const isUnresponsive = isAgentUnresponsive(error);
     throw new ProbeError(
-      isUnresponsive ? 'the guest agent does not answer' : messageOf(error),
+      isUnresponsive ? 'the guest agent does not respond' : messageOf(error),
       false,
       !isUnresponsive,
     );

@@ -44,7 +44,7 @@ export interface AttemptOutcome {
   readonly onBattery?: boolean | undefined;
   /** The HTTP status for which the check failed. */
   readonly httpStatus?: number | undefined;
-  /** Undefined: `answered in N ms`. */
+  /** Undefined: `responded in N ms`. */
   readonly reason?: string | undefined;
   /** Set when the check measures latency more precisely than the timer around it. */
   readonly latencyMs?: number | undefined;

@@ -21,7 +21,7 @@ export async function dnsAttempt(
   const cancel = (): void => resolver.cancel();
   signal.addEventListener('abort', cancel, { once: true });
   try {
-    if (signal.aborted) throw new ProbeError(`no answer within ${formatDuration(timeoutMs)}`, false);
+    if (signal.aborted) throw new ProbeError(`no response within ${formatDuration(timeoutMs)}`, false);
     await resolver.resolve(spec.name, spec.type);
     attempt.markAlive();
     return { ok: true };
@@ -54,18 +54,18 @@ function dnsFailure(error: unknown, spec: { name: string; type: string }, timeou
     case 'ESERVFAIL':
       return new ProbeError('SERVFAIL', true, false, 'failure');
     case 'EREFUSED':
-      return new ProbeError('REFUSED: the server does not answer this machine', true);
+      return new ProbeError('REFUSED (the server rejects queries from this host)', true);
     case 'ENOTIMP':
-      return new ProbeError('NOTIMP: the server does not know the question', true);
+      return new ProbeError('NOTIMP (the server does not support the query)', true);
     case 'EFORMERR':
-      return new ProbeError('FORMERR: the server does not understand the question', true);
+      return new ProbeError('FORMERR (the server cannot parse the query)', true);
     case 'EBADRESP':
-      return new ProbeError('the answer is not DNS', true);
+      return new ProbeError('invalid DNS response', true);
     case 'ETIMEOUT':
     case 'ECANCELLED':
-      return new ProbeError(`no answer within ${formatDuration(timeoutMs)}`, false);
+      return new ProbeError(`no response within ${formatDuration(timeoutMs)}`, false);
     case 'EBADNAME':
-      return new ProbeError(`${name} is not a name that can be asked for`, false, true);
+      return new ProbeError(`${name} is not a valid DNS name`, false, true);
     default:
       return new ProbeError(plainText(messageOf(error)), false);
   }

@@ -23,7 +23,7 @@ export async function execAttempt(
     timeoutMs: timeoutMs * 2,
     signal,
   });
-  if (result.exitCode === null) throw new ProbeError(result.failure ?? 'it gave no exit code', false, true);
+  if (result.exitCode === null) throw new ProbeError(result.failure ?? 'no exit code', false, true);
   const line = firstLine(result.stdout) || firstLine(result.stderr);
   const ok = result.exitCode === 0 || result.exitCode === 1;
   if (ok) attempt.markAlive();

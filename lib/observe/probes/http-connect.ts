@@ -34,7 +34,7 @@ export function connectForProbe(url: URL, tls: Tls, attempt: Attempt): Promise<S
     };
     socket.once('close', () => {
       attempt.signal.removeEventListener('abort', abort);
-      if (!ready) reject(new ProbeError('connection closed before an answer', false));
+      if (!ready) reject(new ProbeError('connection closed without a response', false));
     });
     socket.once('connect', () => {
       attempt.markAlive();
@@ -90,7 +90,7 @@ function certificateProblem(socket: TLSSocket, host: string, tls: Tls, now: numb
   const until = Date.parse(certificate.valid_to);
   const from = Date.parse(certificate.valid_from);
   if (until < now) return `certificate expired ${roughSpanText(now - until)} ago`;
-  if (from > now) return `certificate not yet valid, only in ${roughSpanText(from - now)}`;
+  if (from > now) return `certificate is not valid for another ${roughSpanText(from - now)}`;
   // The types say Error, but Node gives the code.
   const code = String(socket.authorizationError);
   if (code.includes('ALTNAME')) return `certificate does not match the name ${plainText(host)}`;

@@ -67,7 +67,7 @@ async function evaluateResponse(spec: HttpSpec, response: IncomingMessage): Prom
       ok: false,
       said: statusCode >= 500 ? 'failure' : 'other',
       httpStatus: statusCode,
-      reason: `status ${statusCode}, wanted ${statusText(spec.status)}`,
+      reason: `status ${statusCode}, expected ${statusText(spec.status)}`,
     };
   if (spec.body === undefined) return { ok: true };
   return (await contains(response, spec.body))

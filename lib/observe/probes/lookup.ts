@@ -26,7 +26,7 @@ export async function lookUpAddresses(name: string): Promise<readonly LookupAddr
 async function resolveName(name: string): Promise<readonly LookupAddress[]> {
   const known = findInHostsFile(await hostsFile(), name);
   if (known.length > 0) return known;
-  const endWait = beginWait(`the name server to find ${name}`, 'cause');
+  const endWait = beginWait(`the DNS lookup of ${name}`, 'cause');
   return new Promise((resolve, reject) => {
     systemLookup(name, { all: true }, (error, addresses) => {
       endWait();

@@ -22,7 +22,7 @@ export async function pingAttempt(
   if (fping === undefined) return pingAddress(address, attempt);
   const outcome = await pingWithFping(fping, address, attempt);
   if (outcome !== null) return outcome;
-  attempt.setWaitReason('not asked in time: fping does not work, and there are too many to ping');
+  attempt.setWaitReason('ping not sent in time (fping does not work, and there are too many hosts for ping)');
   const tooLate = deps.clock.now() + timeoutMs / 2;
   return fallbackLimit(() => {
     // With less than half of the timeout left, a missing reply is inconclusive.

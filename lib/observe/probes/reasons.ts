@@ -37,10 +37,10 @@ const LOCAL_FAILURE_CODES: Readonly<Record<string, string>> = {
   ENETUNREACH: 'network unreachable',
   ENETDOWN: 'network is down',
   EADDRNOTAVAIL: 'network unreachable',
-  EACCES: 'forbidden by a firewall on this machine',
-  EPERM: 'forbidden by a firewall on this machine',
-  EMFILE: 'too many open files on this machine',
-  ENFILE: 'too many open files on this machine',
+  EACCES: 'blocked by a firewall on this host',
+  EPERM: 'blocked by a firewall on this host',
+  EMFILE: 'too many open files on this host',
+  ENFILE: 'too many open files on this host',
 };
 
 /**
@@ -59,15 +59,15 @@ export function connectionFailure(error: unknown, host: string): ProbeError {
       return new ProbeError('connection refused', !isLoopback(addressOf(error) ?? host));
     case 'ECONNRESET':
     case 'EPIPE':
-      return new ProbeError('connection closed before an answer', true);
+      return new ProbeError('connection closed without a response', true);
     case 'ENOTFOUND':
       return nameFailure(host);
     case 'EAI_AGAIN':
-      return nameFailure(host, ' (no name server answers)');
+      return nameFailure(host, ' (no DNS server responds)');
     case 'HPE_HEADER_OVERFLOW':
-      return new ProbeError('the answer has endless headers', true);
+      return new ProbeError('the response headers are too large', true);
   }
-  if (code.startsWith('HPE_')) return new ProbeError('the answer is not HTTP', true);
+  if (code.startsWith('HPE_')) return new ProbeError('the response is not HTTP', true);
   if (code === 'EPROTO' || code.startsWith('ERR_SSL_')) return tlsFailure(code);
   return new ProbeError(plainText(messageOf(error)), false);
 }
@@ -84,7 +84,7 @@ export function routeFailure(output: string): ProbeError | undefined {
 
 /** The error for a host that did not respond within the timeout. */
 export function timeoutFailure(timeoutMs: number): ProbeError {
-  return new ProbeError(`no answer within ${formatDuration(timeoutMs)}`, false);
+  return new ProbeError(`no response within ${formatDuration(timeoutMs)}`, false);
 }
 
 /** The error for a failed name look-up. Whatever the reason, the host itself was not contacted. */
@@ -95,7 +95,7 @@ export function nameFailure(host: string, more = ''): ProbeError {
 /** The error for a failed handshake, which always means that something responded. */
 function tlsFailure(code: string): ProbeError {
   const why = code === 'ERR_SSL_WRONG_VERSION_NUMBER' || code === 'ERR_SSL_PACKET_LENGTH_TOO_LONG';
-  if (why || code === 'EPROTO') return new ProbeError('the port does not speak TLS', true);
+  if (why || code === 'EPROTO') return new ProbeError('the port does not use TLS', true);
   return new ProbeError(
     `TLS handshake failed: ${code.slice('ERR_SSL_'.length).toLowerCase().replaceAll('_', ' ')}`,
     true,

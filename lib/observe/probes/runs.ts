@@ -8,9 +8,9 @@ import { ProbeError, type Attempt, type AttemptOutcome } from './attempt.ts';
 
 /** States in which QEMU exists, but the guest OS is not running. */
 const HALTED_STATES: Readonly<Record<string, string>> = {
-  paused: 'it is paused',
-  prelaunch: 'its QEMU has been started without its system, as for a backup',
-  'io-error': 'it stands still, since its disk is full or gone',
+  paused: 'the guest is paused',
+  prelaunch: 'QEMU is running but the VM has not booted (prelaunch, as during a backup)',
+  'io-error': 'the VM is frozen by an I/O error (disk full or missing)',
 };
 /** Proxmox VE pauses the guest briefly, to save its memory or to migrate it. */
 const TRANSIENT_STATE = /migrate$|^(?:save|restore)-vm$/;
@@ -20,8 +20,9 @@ export async function runsAttempt(
   spec: GuestProbe,
   { deps, signal, markAlive, setWaitReason }: Attempt,
 ): Promise<AttemptOutcome> {
-  if (deps.stateOf === undefined) throw new ProbeError('no cluster can be asked from here', false, true);
-  setWaitReason('no node has said whether it runs');
+  if (deps.stateOf === undefined)
+    throw new ProbeError('no cluster API is available for this check', false, true);
+  setWaitReason('no node reported whether the guest is running');
   let state: string;
   try {
     state = await deps.stateOf(spec, signal);
@@ -31,7 +32,7 @@ export async function runsAttempt(
   }
   // A guest OS that has suspended itself is healthy.
   if (state !== 'running' && state !== 'suspended')
-    throw new ProbeError(HALTED_STATES[state] ?? `it is ${state}`, false, TRANSIENT_STATE.test(state));
+    throw new ProbeError(HALTED_STATES[state] ?? `the guest is ${state}`, false, TRANSIENT_STATE.test(state));
   markAlive();
-  return { ok: true, reason: 'it runs' };
+  return { ok: true, reason: 'running' };
 }

@@ -45,26 +45,30 @@ export function upsAttempt({ ups, host, port }: Target, attempt: Attempt): Promi
       socket.destroy();
       const [line = ''] = said.split('\n');
       if (UPS_LOST.test(line)) {
-        resolve({ ok: true, reason: `not heard by its NUT server (${line.trim()})`, said: 'other' });
+        resolve({
+          ok: true,
+          reason: `the NUT server has no contact with the UPS (${line.trim()})`,
+          said: 'other',
+        });
         return;
       }
       const status = /^VAR \S+ ups\.status "([^"]*)"\r?$/.exec(line)?.[1];
       if (status === undefined) {
-        reject(new ProbeError(`the NUT server says ${plainText(line, 100)}`, true));
+        reject(new ProbeError(`unexpected response from the NUT server: ${plainText(line, 100)}`, true));
         return;
       }
       const onBattery = isOnBattery(status);
       const how = onBattery
         ? 'on battery'
         : /\bCAL\b/.test(status)
-          ? 'on mains, testing its battery'
+          ? 'on mains, battery test in progress'
           : 'on mains';
       resolve({ ok: true, reason: `${how} (${plainText(status, 100)})`, onBattery });
     });
     socket.on('error', (error) => reject(connectionFailure(error, host)));
     socket.once('close', () => {
       attempt.signal.removeEventListener('abort', abort);
-      reject(new ProbeError('the NUT server has hung up', true));
+      reject(new ProbeError('the NUT server closed the connection', true));
     });
   });
 }

@@ -25,10 +25,10 @@ const LOCAL = new Set(
 const SHARED = new Set(['nfs', 'nfs4', 'ceph', 'gfs2', 'ocfs2']);
 const VOLATILE = new Set(['tmpfs', 'ramfs', 'overlay', 'aufs', 'rootfs']);
 
-const NO_LINKS = 'it has no symbolic links and no owners of files';
-const WINDOWS = 'it makes no link in one step, and replaces no file that is being read';
-const CACHED = 'it answers from its own cache, so that a runner would not see what another has written';
-const OBJECTS = 'two that make the same file there at the same time both succeed';
+const NO_LINKS = 'no symbolic links or file ownership';
+const WINDOWS = 'no atomic links, and open files cannot be replaced';
+const CACHED = 'reads are cached, so one host may miss the writes of another';
+const OBJECTS = 'exclusive file creation is not atomic';
 const REFUSED: Readonly<Record<string, string>> = {
   vfat: NO_LINKS,
   msdos: NO_LINKS,
@@ -57,7 +57,7 @@ export function fileSystemSupportOf(mount: Mount | null): FileSystemSupport {
   if (why !== undefined) return { kind: 'refused', why };
   // On NFS the lock needs close-to-open consistency.
   if (/^nfs4?$/.test(type) && options.includes('nocto'))
-    return { kind: 'refused', why: `it is mounted with nocto: ${CACHED}` };
+    return { kind: 'refused', why: `mounted with nocto; ${CACHED}` };
   if (LOCAL.has(type)) return { kind: 'own' };
   if (SHARED.has(type)) return { kind: 'shared' };
   return { kind: VOLATILE.has(type) ? 'volatile' : 'unknown' };

@@ -39,8 +39,8 @@ export function assertSupportedFileSystem(dir: string): void {
   const found = fileSystemSupportAt(dir);
   if (found.kind === 'refused')
     throw new InputError(
-      `the state folder ${dir} is on ${found.type ?? 'a file system'}, where it is not safe: ${found.why}; name a folder on a disk of this machine with --state`,
-      { hint: 'state/README.md, “Several runners”, says what may be shared, and how' },
+      `the state directory ${dir} is on ${found.type ?? 'a file system'}, which is unsafe for state (${found.why}); use --state to specify a directory on a local disk`,
+      { hint: 'see docs/state.md for how several hosts can share a state directory' },
     );
 }
 
@@ -62,15 +62,15 @@ export function stateLocation(dir: string): StateLocation {
 export function assertOnClusterFs({ dir }: StateLocation): void {
   if (!isWithin(dir, CLUSTER_STATE_ROOT))
     throw new InputError(
-      `the state folder ${dir} is among Proxmox VE's own files; name ${CLUSTER_STATE_ROOT}, or a folder below it, with --state`,
+      `the state directory ${dir} is among Proxmox VE's own files; use --state to specify ${CLUSTER_STATE_ROOT} or a directory below it`,
     );
   if (process.getuid?.() !== 0)
     throw new InputError(
-      `the state folder ${dir} is on the cluster file system of Proxmox VE, where only root may write; run ProxWarden as root on the nodes, or name a folder elsewhere with --state`,
+      `the state directory ${dir} is on the Proxmox VE cluster file system, which only root can write to; run ProxWarden as root on the nodes, or use --state to specify another directory`,
     );
   if (mountOf(CLUSTER_FS, readMounts())?.type.startsWith('fuse') !== true)
     throw new FailedError(
-      `the state folder ${dir} is not to be had: Proxmox VE's cluster file system is not mounted at ${CLUSTER_FS}; on a node run systemctl status pve-cluster, elsewhere name another folder with --state`,
+      `the state directory ${dir} is unavailable because the Proxmox VE cluster file system is not mounted at ${CLUSTER_FS}; on a node, run \`systemctl status pve-cluster\`; on other hosts, use --state to specify another directory`,
     );
 }
 

@@ -18,7 +18,7 @@ function readMembers(): z.infer<typeof Members> {
     return Members.parse(JSON.parse(readText(FILE) ?? ''));
   } catch (error) {
     if (!(error instanceof SyntaxError || error instanceof z.ZodError)) throw error;
-    throw new FailedError(`${FILE} can't be understood; run systemctl status pve-cluster on this node`, {
+    throw new FailedError(`cannot parse ${FILE}; run \`systemctl status pve-cluster\` on this node`, {
       cause: error,
     });
   }
@@ -28,8 +28,8 @@ function readMembers(): z.infer<typeof Members> {
 export function assertQuorum(): void {
   if (readMembers().cluster?.quorate === 0)
     throw new StandbyError(
-      'this node has no quorum, so the cluster file system is read-only here: its runner does nothing',
-      { hint: 'the runners on the nodes that have quorum go on; look after the network of this node' },
+      'this node has no quorum, so its cluster file system is read-only and ProxWarden takes no action here',
+      { hint: 'ProxWarden continues on the nodes that have quorum; check the network of this node' },
     );
 }
 

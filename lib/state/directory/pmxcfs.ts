@@ -24,7 +24,7 @@ export function readFromCluster(path: string): Buffer {
     if (again.equals(before)) return again;
     before = again;
   }
-  throw new StateError(`cannot read ${path}: it changes all the time — run the command again`);
+  throw new StateError(`cannot read ${path}: the file keeps changing; run the command again`);
 }
 
 function readToEnd(path: string): Buffer {

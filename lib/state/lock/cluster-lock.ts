@@ -57,7 +57,7 @@ export function lockAt(
           requestExpiry(path);
         }
       } catch (error) {
-        throw fileFailure(path, `take the lock ${path}`, error);
+        throw fileFailure(path, `acquire the lock ${path}`, error);
       }
       return busyLock(path);
     },
@@ -101,7 +101,7 @@ function heldLock(path: string, clock: Pick<Clock, 'now'>, takenAt: number): Hel
     // If the clock was set back, the lock's age is unknown.
     if (age >= 0 && age < SAFE_HOLD_MS && made !== undefined && createdAt(path) === made) return;
     throw new LockedError(
-      `the lock ${path} has been held for too long (${Math.round(age / 1000)} s), and may be another's by now: nothing was changed`,
+      `the lock ${path} was held too long (${Math.round(age / 1000)} s) and may have been taken over by another run; nothing was changed`,
       { hint: 'the next run tries again' },
     );
   };
@@ -119,7 +119,7 @@ function heldLock(path: string, clock: Pick<Clock, 'now'>, takenAt: number): Hel
       try {
         rmdirSync(path);
       } catch (error) {
-        throw fileFailure(path, `release the lock ${path}`, error, 'others can go on in two minutes');
+        throw fileFailure(path, `release the lock ${path}`, error, 'it expires within two minutes');
       }
     },
   };
@@ -129,7 +129,7 @@ function createdAt(path: string): number | undefined {
   try {
     return lstatSync(path, { throwIfNoEntry: false })?.mtimeMs;
   } catch (error) {
-    throw fileFailure(path, `look at the lock ${path}`, error);
+    throw fileFailure(path, `read the lock ${path}`, error);
   }
 }
 
@@ -138,9 +138,9 @@ function busyLock(path: string): BusyLock {
     mine: false,
     refusal: (waitedMs) =>
       new LockedError(
-        `the state folder is locked by another run, here or on another node (${path}, waited ${waitedMs / 1000} s)`,
+        `the state directory is locked by another run on this or another node (${path}, waited ${waitedMs / 1000} s)`,
         {
-          hint: 'the next run tries again; a lock whose holder is gone is given up two minutes after it was taken',
+          hint: 'the next run tries again; a stale lock expires two minutes after it was acquired',
         },
       ),
   };

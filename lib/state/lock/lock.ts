@@ -17,7 +17,7 @@ export interface LockOptions {
   readonly timeoutMs?: number;
 }
 
-const WAIT_LABEL = 'another run to let go of the state folder';
+const WAIT_LABEL = 'another run to unlock the state directory';
 const MAX_RETRY_DELAY_MS = 100;
 
 /** Directories whose lock this process currently holds. */

@@ -47,7 +47,7 @@ export function ticketLock(dir: string): Lock {
     // Parent directories are not created: a state directory that has vanished must not be recreated empty.
     createSubdirectory(folder, 0o700);
   } catch (error) {
-    throw fileFailure(folder, `take the lock in ${folder}`, error);
+    throw fileFailure(folder, `acquire the lock in ${folder}`, error);
   }
   return { pollMs: 20, timeoutMs: 10_000, tryAcquire: () => tryTake(folder) };
 }
@@ -64,7 +64,7 @@ function tryTake(folder: string): HeldLock | BusyLock {
       if (createTicket(folder, number + 1, self)) return heldLock(folder, number + 1);
     }
   } catch (error) {
-    throw fileFailure(folder, `take the lock in ${folder}`, error);
+    throw fileFailure(folder, `acquire the lock in ${folder}`, error);
   }
   return { mine: false, refusal: (waitedMs) => refusal(folder, seen, waitedMs) };
 }
@@ -94,7 +94,7 @@ function heldLock(folder: string, number: number): HeldLock {
           folder,
           `release the lock in ${folder}`,
           error,
-          'others can go on as soon as this process has ended',
+          'it is released when this process exits',
         );
       }
     },
@@ -110,23 +110,23 @@ function refusal(
   const free = `ln -sfn released ${ticket}`;
   const waited = `waited ${waitedMs / 1000} s`;
   if (holder === 'unreadable')
-    return new LockedError(`the lock ${ticket} was not made by ProxWarden, so nobody can say whose it is`, {
-      hint: `when nothing else uses the state folder, free it: ${free}`,
+    return new LockedError(`the lock ${ticket} was not created by ProxWarden, so its owner is unknown`, {
+      hint: `if nothing else is using the state directory, release the lock with \`${free}\``,
     });
   if (typeof holder === 'string')
-    return new LockedError(`the state folder's lock ${folder} is in great demand (${waited})`, {
+    return new LockedError(`too many runs are competing for the state lock ${folder} (${waited})`, {
       hint: 'try again',
     });
   if (livenessOf(holder) === 'unknown') {
-    const text = `the state folder is locked by ${describeOwner(holder)}, which cannot be seen from ${thisProcess().host}, so the lock is not taken from it (${waited})`;
-    const hint = `when that process is gone for good, free it: ${free}`;
+    const text = `the state directory is locked by ${describeOwner(holder)}, and ${thisProcess().host} cannot check whether that process is still running (${waited})`;
+    const hint = `if that process has ended, release the lock with \`${free}\``;
     // The first case is normal under cron; the second is a failure that must be reported.
     return Date.now() - holder.heartbeatAt < ABANDONED_MS
       ? new LockedError(text, { hint })
-      : new StateError(`${text}; it has been so for more than 15 minutes`, { hint });
+      : new StateError(`${text}; the lock has been held for more than 15 minutes`, { hint });
   }
   return new LockedError(
-    `the state folder is locked by ${describeOwner(holder)}, which is alive (${waited})`,
-    { hint: 'the next run will try again; if it stays like that, look at that process' },
+    `the state directory is locked by ${describeOwner(holder)}, which is still running (${waited})`,
+    { hint: 'the next run tries again; if this persists, check that process' },
   );
 }

@@ -53,7 +53,7 @@ export async function probeLab(
       ok: false,
       answered: false,
       latencyMs: null,
-      reason: unreachable ? 'no route to host' : `no answer within ${formatDuration(spec.timeoutMs)}`,
+      reason: unreachable ? 'no route to host' : `no response within ${formatDuration(spec.timeoutMs)}`,
       attempts: spec.attempts,
     };
   }
@@ -77,7 +77,7 @@ export async function probeLab(
       answered: true,
       said: 'other',
       latencyMs: LATENCY_MS,
-      reason: 'not heard by its NUT server (ERR DATA-STALE)',
+      reason: 'the NUT server has no contact with the UPS (ERR DATA-STALE)',
       attempts: 1,
     };
   if (answer === 'other')
@@ -87,7 +87,7 @@ export async function probeLab(
       answered: true,
       said: 'other',
       latencyMs: LATENCY_MS,
-      reason: 'status 401, wanted 200-399',
+      reason: 'status 401, expected 200-399',
       attempts: spec.attempts,
     };
   return {
@@ -95,7 +95,7 @@ export async function probeLab(
     ok,
     answered: true,
     latencyMs: LATENCY_MS,
-    reason: ok ? `answered in ${LATENCY_MS} ms` : 'connection refused',
+    reason: ok ? `responded in ${LATENCY_MS} ms` : 'connection refused',
     attempts: ok ? 1 : spec.attempts,
   };
 }
