@@ -260,3 +260,10 @@ test('an outage ends with the first answer, also with the one that a failover ha
   );
   assert.equal(fails.streak?.answeredAt, undefined);
 });
+
+test('a failback before the guest counts as up does not lengthen its outage', () => {
+  const recovering = run([['healthy', 60]], run(unhealthy(3)));
+  const endedAt = recovering.countedAt ?? 0;
+  const movedBack: GuestState = { ...recovering, successes: 0, lastHealthyAt: endedAt + 30_000 };
+  assert.equal(run([['healthy', 60]], movedBack).streak?.answeredAt, endedAt);
+});

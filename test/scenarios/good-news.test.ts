@@ -43,6 +43,14 @@ test('an outage has one length', async (t) => {
   assert.deepEqual({ events, availability }, { events: history, availability: history });
 });
 
+test('an outage has one length, even if runs were missed before the failover', async (t) => {
+  const paused = ['cron', 'run pause --reason test', 'wait 20s', 'kill pve1', 'cron 5', 'wait 20m'];
+  const stage = await play(t, [...paused, 'run unpause', 'cron 10', 'expect running web on pve2']);
+  const { history, events } = lengths(stage);
+  assert.equal(history.length, 1);
+  assert.deepEqual(events, history);
+});
+
 test('a planned move is not an outage, even if runs find the guest stopped', async (t) => {
   const stage = await play(t, [
     'cron',
