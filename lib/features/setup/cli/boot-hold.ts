@@ -25,9 +25,9 @@ export async function changeBootHold(
   const views = await Promise.all(api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal })));
   const view = views.find(({ ok }) => ok);
   if (view === undefined)
-    throw new PveError(`the nodes of ${name} are not known, since none of them responds`, {
+    throw new PveError(`cannot list the nodes of ${name}, because none of them responds`, {
       outcome: 'not-sent',
-      hint: 'proxwarden doctor',
+      hint: 'run `proxwarden doctor`',
     });
   const results = await Promise.all(
     (view.standalone ? [] : view.nodes).map(async ({ name: node, ip }) => {

@@ -113,22 +113,22 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
       ...context,
       asker: prompterFor(
         invocation,
-        `${file} is written; \`proxwarden doctor${where}\` says what is left to do`,
+        `${file} has been written; run \`proxwarden doctor${where}\` to see what is left to do`,
       ),
     },
     result,
     run: (words) => main([...words, ...folders], commands, invocation),
     notInstallable: practises
-      ? 'this looks like a lab; if it is none, type'
+      ? 'This looks like a lab. If it is a real cluster, run'
       : process.geteuid?.() === 0
         ? null
-        : 'as root, type',
+        : 'As root, run',
   });
   printOut(io, ['', ...lines].join('\n'));
   if (result.reviews > 0)
-    printOut(io, `Look at ${counted(result.reviews, 'place')} marked REVIEW in ${file} when you have time.`);
+    printOut(io, `Check ${counted(result.reviews, 'comment')} marked REVIEW in ${file}.`);
   if (practises && where !== '')
-    io.out(`All commands use this inventory after\n  export PROXWARDEN_INVENTORY=${shellQuote(dir)}`);
+    io.out(`To use this inventory in all commands, run:\n  export PROXWARDEN_INVENTORY=${shellQuote(dir)}`);
   return EXIT.ok;
 }
 
@@ -149,7 +149,9 @@ function portsOf(text: string | undefined): number[] {
     .map((part) => {
       const port = /^\s*\d{1,5}\s*$/.test(part) ? Number(part) : 0;
       if (port < 1 || port > 65_535)
-        throw new InputError('--ports takes numbers from 1 to 65535, separated by commas: 8088,9443');
+        throw new InputError(
+          '--ports takes numbers from 1 to 65535, separated by commas, for example 8088,9443',
+        );
       return port;
     });
 }

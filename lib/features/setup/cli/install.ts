@@ -56,7 +56,9 @@ export async function runInstall(args: InstallArgs, invocation: Invocation): Pro
   const kind = kindOf(args);
   const own = args.dir === undefined;
   if (own && !args.print && process.geteuid?.() !== 0)
-    throw new InputError(`only root may write to ${SERVICE_DIRS[kind]}`, { hint: 'put sudo before it' });
+    throw new InputError(`only root may write to ${SERVICE_DIRS[kind]}`, {
+      hint: 'run the command with sudo',
+    });
   const inventory = await openInventory(args, invocation);
   const dir = args.dir ?? SERVICE_DIRS[kind];
   // A repeated `install` keeps the installed scheduler kind and settings.
@@ -69,14 +71,16 @@ export async function runInstall(args: InstallArgs, invocation: Invocation): Pro
   const files = serviceFiles(kind, job);
   printWarnings(io, lateness(inventory, every));
   const hidden = pathHiddenByPrivateTmp(kind, job);
-  const why = `the service would not see ${hidden ?? ''}, since it has a /tmp of its own`;
+  const why = `the service would not see ${hidden ?? ''}, because it has a private /tmp`;
   if (args.print) {
-    if (hidden !== null) printWarnings(io, [`${why}: this can be printed, but not installed`]);
+    if (hidden !== null) printWarnings(io, [`${why}; these files cannot be installed`]);
     for (const { name, text } of files) io.out(`# ${dir}/${name}\n${withManagedHeader(text)}`);
     return EXIT.ok;
   }
   if (hidden !== null)
-    throw new InputError(why, { hint: 'use folders elsewhere, such as /var/lib/proxwarden' });
+    throw new InputError(why, {
+      hint: 'use a directory outside /tmp and /var/tmp, such as /var/lib/proxwarden',
+    });
   if (own) refuseBoth(kind);
   const stale = files.filter((file) => managedFileStatus(dir, file) !== 'same');
   const { variables } = secretLocations(inventory);
@@ -100,25 +104,25 @@ export async function runInstall(args: InstallArgs, invocation: Invocation): Pro
   if (variables.length > 0)
     printWarnings(io, [
       kind === 'systemd'
-        ? `the inventory names ${variables.join(', ')}: put NAME=value lines into ${ENVIRONMENT_FILE}, mode 600`
-        : `the inventory names ${variables.join(', ')}, which cron does not have: use file:PATH instead`,
+        ? `the inventory reads ${variables.join(', ')} from the environment; add NAME=value lines to ${ENVIRONMENT_FILE} (mode 600)`
+        : `the inventory reads ${variables.join(', ')} from the environment, which cron does not provide; use file:PATH instead`,
     ]);
   const told = { kind, dir, written: stale.map(({ name }) => name), user: job.user };
   if (args.json) io.out(toJson(told));
-  else if (stale.length === 0) printOut(io, `installed already in ${dir}: nothing to change`);
+  else if (stale.length === 0) printOut(io, `already installed in ${dir}; nothing to change`);
   else {
     printOut(
       io,
-      `${stale.map(({ name }) => `${dir}/${name}`).join(' and ')} written; it looks every ${every ?? 'minute'} as ${job.user}`,
+      `wrote ${stale.map(({ name }) => `${dir}/${name}`).join(' and ')}; the service polls every ${every ?? 'minute'} as user ${job.user}`,
     );
     if (kind === 'systemd')
       printOut(
         io,
         own && isSystemdRunning()
-          ? `see it with: journalctl -u proxwarden -f`
-          : `then: systemctl daemon-reload && systemctl enable --now ${TIMER_UNIT}`,
+          ? 'to follow the log, run: journalctl -u proxwarden -f'
+          : `to start the service, run: systemctl daemon-reload && systemctl enable --now ${TIMER_UNIT}`,
       );
-    if (isNamed || state !== here) printOut(io, `by hand, name the same state: --state ${job.state}`);
+    if (isNamed || state !== here) printOut(io, `when you run commands manually, add --state ${job.state}`);
   }
   return EXIT.ok;
 }
@@ -130,7 +134,9 @@ async function idOf(runtime: Runtime, user: string, own: boolean): Promise<numbe
   if (user === SERVICE_USER && own) await createServiceUser(runtime);
   const made = await userId(runtime, user);
   if (made === null)
-    throw new InputError(`there is no user ${user} on this machine`, { hint: 'name another with --user' });
+    throw new InputError(`the user ${user} does not exist on this host`, {
+      hint: 'choose another user with --user',
+    });
   return made;
 }
 
@@ -158,7 +164,9 @@ function lateness({ guests }: Inventory, every: string | null): string[] {
   const late = Object.values(guests)
     .filter((c) => c.mode === 'protect')
     .flatMap((c) => slowPollingWarning(c, everyMs) ?? []);
-  return late.slice(0, 1).map((text) => `${text}; \`install --every 10s\` looks more often`);
+  return late
+    .slice(0, 1)
+    .map((text) => `${text}; to poll more often, run \`proxwarden install --every 10s\``);
 }
 
 async function jobOf(
@@ -168,11 +176,11 @@ async function jobOf(
   inventory: Inventory,
 ): Promise<Omit<ServiceConfig, 'every'>> {
   if (named !== undefined && !/^[a-z_][a-z0-9_-]{0,31}$/.test(named))
-    throw new InputError(`${named.slice(0, 40)} is not the name of a user`);
+    throw new InputError(`${named.slice(0, 40)} is not a valid user name`);
   const program = realpathSync(process.argv[1] ?? '');
   if (!program.endsWith('.js') && !program.endsWith('.mjs'))
     throw new InputError('only the built command can be installed', {
-      hint: 'npm run build, then node dist/proxwarden.js install …',
+      hint: 'run `npm run build`, then `node dist/proxwarden.js install`',
     });
   const hooks = allowedPrograms(invocation.runtime.env);
   const place = stateLocation(state);
@@ -199,7 +207,7 @@ function refuseBoth(kind: SchedulerKind): void {
   const other: SchedulerKind = kind === 'systemd' ? 'cron' : 'systemd';
   for (const path of other === 'cron' ? ['/etc/cron.d/proxwarden'] : [`/etc/systemd/system/${TIMER_UNIT}`])
     if (lstatSync(path, { throwIfNoEntry: false }) !== undefined)
-      throw new InputError(`it is installed for ${other} already (${path})`, {
-        hint: `proxwarden uninstall --${other}`,
+      throw new InputError(`ProxWarden is already installed for ${other} (${path})`, {
+        hint: `run \`proxwarden uninstall --${other}\` first`,
       });
 }

@@ -44,7 +44,7 @@ export async function restoreOnboot(
       const { current } = copies;
       const detail = current === null ? undefined : detailOfCopy(observation, current);
       if (current === null || detail === undefined) {
-        log(`${guest.name} can't be read. If it still has onboot=0, nothing starts it after a boot.`);
+        log(`${guest.name} cannot be read. If it still has onboot=0, it will not start at boot.`);
         continue;
       }
       if (detail.onboot) continue;
@@ -54,7 +54,7 @@ export async function restoreOnboot(
         : detail.lock === null
           ? onbootReturnObstacle(guest, copies, observation, record)
           : `it is locked (${detail.lock})`;
-      const question = `The onboot of ${name} before ProxWarden is not known. Start it at boot?`;
+      const question = `The original onboot setting of ${name} is unknown. Start it at boot?`;
       const isWanted = async (): Promise<boolean> =>
         record?.onbootBefore === 'on' || (asker !== null && askYesNo(asker, question, true));
       if (obstacle === null && (await isWanted())) {

@@ -20,8 +20,8 @@ export async function readPasswordFile(file: string, { cwd, signal }: Invocation
     if (existsSync(path)) return readSecret({ kind: 'file', path }, {});
     // The operator may have passed the password itself.
     registerSecret(file);
-    throw new InputError('--password-file names no file that is there', {
-      hint: 'if that was the password itself, it may be in your history of commands now: change it',
+    throw new InputError('the file given with --password-file does not exist', {
+      hint: 'if you passed the password itself, change it, because it may now be in your shell history',
     });
   }
   const stop = (): void => void process.stdin.destroy();
@@ -37,7 +37,7 @@ export async function readPasswordFile(file: string, { cwd, signal }: Invocation
   }
   const password = text.replace(/[\r\n]{1,8}$/, '');
   if (text.length > MAX_PASSWORD_LENGTH || password === '' || /\p{Cc}/u.test(password))
-    throw new InputError('stdin does not hold a password: it has to be one line', {
+    throw new InputError('stdin must contain the password on a single line', {
       hint: 'for example: proxwarden init --password-file - < FILE',
     });
   registerSecret(password);
@@ -52,11 +52,11 @@ export async function obtainRootPassword(
 ): Promise<string> {
   if (file !== undefined) return readPasswordFile(file, invocation);
   if (asker === null)
-    throw new InputError('there is no terminal to ask for the password of root at', {
-      hint: '--password-file FILE (mode 600), or --password-file - for stdin',
+    throw new InputError("cannot ask for root's password without a terminal", {
+      hint: 'use --password-file FILE (mode 600), or --password-file - to read stdin',
     });
   for (;;) {
-    const password = await asker.secret(`Password of ${ROOT_PAM} (it is not shown):`);
+    const password = await asker.secret(`Password of ${ROOT_PAM} (not shown):`);
     if (password === '') continue;
     registerSecret(password);
     return password;

@@ -9,12 +9,13 @@ import type { SchedulerKind } from '../install/service-files.ts';
 /** The flags --systemd, --cron and --dir of `install` and `uninstall`. */
 export function kindFlags<T>(yargs: Argv<T>) {
   return yargs
-    .option('systemd', { type: 'boolean', default: false, describe: 'a service and a timer' })
-    .option('cron', { type: 'boolean', default: false, describe: 'a file for /etc/cron.d' })
+    .option('systemd', { type: 'boolean', default: false, describe: 'use a systemd service and timer' })
+    .option('cron', { type: 'boolean', default: false, describe: 'use a file in /etc/cron.d' })
     .option('dir', {
       type: 'string',
       requiresArg: true,
-      describe: 'folder for the files, and then nothing is started [/etc/systemd/system or /etc/cron.d]',
+      describe:
+        'the directory of the files; no service is started or stopped [/etc/systemd/system or /etc/cron.d]',
     });
 }
 
@@ -23,7 +24,7 @@ export function kindFlags<T>(yargs: Argv<T>) {
  * Throws InputError if both were requested.
  */
 export function kindOf(args: { readonly systemd: boolean; readonly cron: boolean }): SchedulerKind {
-  if (args.systemd && args.cron) throw new InputError('choose one: --systemd or --cron');
+  if (args.systemd && args.cron) throw new InputError('use either --systemd or --cron, not both');
   if (args.systemd || args.cron) return args.systemd ? 'systemd' : 'cron';
   return isSystemdRunning() && !existsSync(`${SERVICE_DIRS.cron}/${SERVICE_FILES.cron[0]}`)
     ? 'systemd'

@@ -57,20 +57,20 @@ export async function uninstallFromCluster(context: UninstallContext): Promise<r
   }
   if (createdHere === undefined || cluster === undefined)
     throw new InputError(
-      `it is not noted in ${stateDir} that init has made anything in ${name === '' ? 'a cluster' : name}`,
+      `${stateDir} has no record of anything that init created in ${name === '' ? 'a cluster' : name}`,
       {
         hint:
           another === undefined
-            ? `--state names another folder. To remove a boot hold, run \`${removeHoldCommand()}\` on each node`
-            : `--cluster ${Object.keys(created).join(', or --cluster ')}`,
+            ? `choose another state directory with --state; to remove a boot hold, run \`${removeHoldCommand()}\` on each node`
+            : `add --cluster ${Object.keys(created).join(' or --cluster ')}`,
       },
     );
   const installed = (['systemd', 'cron'] as const)
     .flatMap((kind) => SERVICE_FILES[kind].map((file) => `${SERVICE_DIRS[kind]}/${file}`))
     .find((path) => existsSync(path));
   if (installed !== undefined)
-    throw new BlockedError(`it is installed here and uses the token (${installed})`, {
-      hint: 'proxwarden uninstall',
+    throw new BlockedError(`the service is still installed on this host, and uses the token (${installed})`, {
+      hint: 'run `proxwarden uninstall` first',
     });
   return withRootClient(cluster, { asker, flags, invocation, log }, async (root) => {
     const localRecords = { ...readLocalRecords(context), cluster: name, now: runtime.clock.now() };
@@ -85,7 +85,7 @@ export async function uninstallFromCluster(context: UninstallContext): Promise<r
       });
     await confirmRemoval(
       context,
-      `This will be removed from ${name}: ${describeCreated(createdHere)}${cluster.shell === null ? '' : '; also the boot hold'}${hasDelay ? '; also the start delay' : ''}. A ProxWarden on another machine that has this token ends with it.`,
+      `This will be removed from ${name}: ${describeCreated(createdHere)}${cluster.shell === null ? '' : '; also the boot hold'}${hasDelay ? '; also the start delay' : ''}. Any other ProxWarden host that uses this token will lose access.`,
     );
     const holds = await removeBootHold(context, cluster, root);
     const delay = await restoreOnbootDelay(root, name, context);
@@ -94,7 +94,7 @@ export async function uninstallFromCluster(context: UninstallContext): Promise<r
     // The job is kept because the operator's backups depend on it.
     for (const { id } of (await root.inspect.backupJobs({ signal })).filter(isCreatedByInit))
       log(
-        `The backup job ${id} stays, since it saves your guests: \`pvesh delete /cluster/backup/${id}\` on a node ends it.`,
+        `The backup job ${id} is kept, because it backs up your guests. To delete it, run \`pvesh delete /cluster/backup/${id}\` on a node.`,
       );
     return removed;
   });
@@ -105,8 +105,8 @@ async function confirmRemoval(
   what: string,
 ): Promise<void> {
   log(what);
-  if (!flags.yes && !(await asker?.confirm('Remove it?')))
-    throw new InputError('nothing was removed', asker === null ? { hint: '--yes agrees to it' } : {});
+  if (!flags.yes && !(await asker?.confirm('Proceed with the removal?')))
+    throw new InputError('nothing was removed', asker === null ? { hint: 'confirm with --yes' } : {});
   await beforeRemoval?.();
 }
 

@@ -43,7 +43,7 @@ export async function runUninstall(args: UninstallArgs, invocation: Invocation):
     else
       printOut(
         io,
-        `removed: ${removed.join(', ') || 'nothing, all of it was gone'}; the inventory and the token's file are as they were`,
+        `removed: ${removed.join(', ') || 'nothing (already removed)'}; the inventory and the token file are unchanged`,
       );
     return EXIT.ok;
   }
@@ -65,8 +65,8 @@ export async function runUninstall(args: UninstallArgs, invocation: Invocation):
     printOut(
       io,
       there.length === 0
-        ? `nothing of it is installed in ${dir}`
-        : `${there.map((name) => `${dir}/${name}`).join(' and ')} removed; inventory, state and tokens are as they were`,
+        ? `ProxWarden is not installed in ${dir}`
+        : `removed ${there.map((name) => `${dir}/${name}`).join(' and ')}; the inventory, state and tokens are unchanged`,
     );
   return EXIT.ok;
 }

@@ -16,8 +16,8 @@ const STATE_ROOT = '/var/lib/proxwarden';
 export function assertFilesExist({ reads }: Pick<ServiceConfig, 'reads'>): void {
   const missing = reads.find((path) => !existsSync(path));
   if (missing !== undefined)
-    throw new InputError(`${missing} does not exist, and the inventory names it`, {
-      hint: 'put the secret into it, mode 600; `proxwarden doctor` says what else is missing',
+    throw new InputError(`the inventory refers to ${missing}, which does not exist`, {
+      hint: 'create the file with the secret (mode 600), then run `proxwarden doctor`',
     });
 }
 
@@ -38,10 +38,10 @@ export async function ensureReadAccess(
   if (ownSecrets.length > 0) await checkedShell(runtime)`chown ${user}: ${SECRETS_DIR} ${ownSecrets}`;
   const unreadable = await unreadableFor(runtime, user, needed);
   if (unreadable.length > 0)
-    throw new InputError(`${user} can't read ${unreadable.join(', ')}`, {
+    throw new InputError(`the user ${user} cannot read ${unreadable.join(', ')}`, {
       hint: unreadable.some((path) => path.startsWith('/root/'))
-        ? 'move it out of /root, for example to /opt and /etc/proxwarden; or let root run it: --user root'
-        : `chown ${user} for a token; all of it has to be in folders that ${user} may enter`,
+        ? 'move the files out of /root, for example to /opt and /etc/proxwarden, or run the service as root with --user root'
+        : `run \`chown ${user} FILE\` for each token file, and check that ${user} can enter all parent directories`,
     });
 }
 
@@ -65,8 +65,8 @@ export async function ensureWriteAccess(
     } else if (found.uid !== uid) {
       const isManagedDir = isUsual || `${folder}/`.startsWith(`${STATE_ROOT}/`);
       if (!isRoot || !isManagedDir || (found.uid !== 0 && uid !== 0))
-        throw new InputError(`the state folder ${folder} belongs to user ${found.uid}, not to ${user}`, {
-          hint: `chown -R ${user} ${folder}, or name another folder with --state`,
+        throw new InputError(`the state directory ${folder} belongs to user ${found.uid}, not to ${user}`, {
+          hint: `run \`chown -R ${user} ${folder}\`, or choose another directory with --state`,
         });
       await checkedShell(runtime)`chown -R ${user}: ${folder}`;
     }

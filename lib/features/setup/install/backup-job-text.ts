@@ -29,7 +29,7 @@ function jobLines(
     10,
   );
   const isPbs = type === 'pbs';
-  const all = `all guests${change.params['exclude'] === undefined ? '' : ' but those below'}, including future ones`;
+  const all = `all guests${change.params['exclude'] === undefined ? '' : ' except those below'}, including future ones`;
   const unpruned = isPbs ? 'what the prune jobs of that server keep' : 'every backup';
   const growth = isPbs
     ? 'at first, then only changes'
@@ -62,7 +62,7 @@ function existingBackupLines({ protect, prune }: PlannedBackupJob, { storage }: 
     ...(protect.length === 0
       ? []
       : [
-          `So that the job does not prune them, ${counted(protect.length, 'existing backup')} will be protected:`,
+          `${counted(protect.length, 'existing backup')} will be protected from pruning by the job:`,
           ...listVolids(protect),
         ]),
     ...(prune.length === 0
@@ -70,7 +70,7 @@ function existingBackupLines({ protect, prune }: PlannedBackupJob, { storage }: 
       : [
           `Over time the job will DELETE ${counted(prune.length, 'existing backup')}:`,
           ...listVolids(prune),
-          'Protecting them all would use up the protections that failovers need.',
+          'Protecting them all would reach the limit on protected backups, which failovers need too.',
           'Move those that you want to keep to another directory first.',
         ]),
   ];

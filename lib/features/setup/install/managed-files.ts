@@ -38,13 +38,16 @@ export function managedFileStatus(dir: string, file: InstalledFile): ManagedFile
   }
   if (text === withManagedHeader(file.text)) return 'same';
   if (!text.startsWith('# Made by `proxwarden install`'))
-    throw new BlockedError(`${path} is there already, and not by \`proxwarden install\`: it is left alone`, {
-      hint: 'move it away, or name another folder with --dir',
-    });
+    throw new BlockedError(
+      `${path} exists and was not created by \`proxwarden install\`, so it is left unchanged`,
+      {
+        hint: 'move the file away, or choose another directory with --dir',
+      },
+    );
   const rest = text.slice(text.indexOf('\n') + 1);
   if (withManagedHeader(rest) !== text)
-    throw new BlockedError(`${path} has been edited since it was installed: it is left alone`, {
-      hint: `move it away (settings of your own belong into a drop-in: systemctl edit ${file.name})`,
+    throw new BlockedError(`${path} was edited after installation, so it is left unchanged`, {
+      hint: `move the file away, and put your own settings in a drop-in (\`systemctl edit ${file.name}\`)`,
     });
   return 'older';
 }
@@ -100,7 +103,10 @@ function fileError(verb: string, path: string, error: unknown): Error {
   const code = errnoOf(error);
   if (code === undefined) return error instanceof Error ? error : new Error(String(error));
   return new InputError(`cannot ${verb} ${path} (${code})`, {
-    hint: code === 'EACCES' || code === 'EPERM' ? 'run it as root (sudo)' : 'check that its folder is there',
+    hint:
+      code === 'EACCES' || code === 'EPERM'
+        ? 'run the command as root (sudo)'
+        : 'check that the directory exists',
     cause: error,
   });
 }

@@ -41,7 +41,7 @@ export async function setOnbootDelay(
   updateFile(context, ({ clusters }) => void (clusters[cluster] = { node, seconds }));
   await root.setOnbootDelay(node, ONBOOT_DELAY_SECONDS, { signal });
   if ((await root.inspect.onbootDelay(node, { signal })) !== ONBOOT_DELAY_SECONDS)
-    throw new FailedError(`${node} has not stored ${ONBOOT_DELAY_KEY}`);
+    throw new FailedError(`${node} did not store the setting ${ONBOOT_DELAY_KEY}`);
 }
 
 /** Returns what was removed. A delay that the operator has changed since is kept. Throws PveError. */
@@ -64,7 +64,7 @@ function delayFile(stateDir: string): DurableJson<DelayFile> {
     schema: DelayFile,
     version: 1,
     what: 'record of the start delays that init has set',
-    advice: 'move it away; `uninstall --cluster` then leaves the delays as they are',
+    advice: 'move the file away; `uninstall --cluster` then leaves the delays unchanged',
     indent: 2,
   });
 }

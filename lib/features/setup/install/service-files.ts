@@ -49,9 +49,9 @@ export function serviceFiles(kind: SchedulerKind, config: ServiceConfig): Instal
   ])
     if (printable(text) !== text || text.includes('\\') || text.includes('"') || text.includes("'"))
       throw new InputError(
-        `the path ${printable(text)} holds characters that neither systemd nor cron could be given`,
+        `the path ${printable(text)} contains characters that cannot be passed to systemd or cron`,
         {
-          hint: 'use folders without quotes, backslashes and line breaks in their names',
+          hint: 'use paths without quotes, backslashes or line breaks',
         },
       );
   return kind === 'systemd'
@@ -78,7 +78,7 @@ Description=ProxWarden, every minute
 [Timer]
 OnCalendar=minutely
 AccuracySec=1s
-# A few seconds, always the same ones: counts want runs of even distance.
+# A fixed offset of a few seconds, because failure counts need evenly spaced runs.
 RandomizedDelaySec=${SPREAD_S}s
 FixedRandomDelay=true
 Persistent=true
@@ -99,7 +99,7 @@ function commandLine(config: ServiceConfig, ...more: string[]): string[] {
 function serviceUnit(config: ServiceConfig): string {
   const command = commandLine(config, '--detach').map(systemdQuoteArgument).join(' ');
   return `[Unit]
-Description=ProxWarden: check the services, and fail over what is due
+Description=ProxWarden: check guests and fail over if needed
 Wants=network-online.target
 After=network-online.target time-sync.target
 
@@ -107,13 +107,13 @@ After=network-online.target time-sync.target
 Type=oneshot
 User=${config.user}
 ExecStart=${command}
-# 3: something is unhealthy, and people have been told; 75: another run has the lock.
+# 3: something is unhealthy, which ProxWarden reports itself. 75: another run holds the lock.
 SuccessExitStatus=3 75
 EnvironmentFile=-${ENVIRONMENT_FILE}
-${config.allowedHooks === '' ? '' : `Environment=${systemdQuote(`PROXWARDEN_ALLOWED_HOOKS=${config.allowedHooks}`)}\n`}# An operation is handed to a process that outlives the run, so that the next minute's run can look after the others.
-# It is never killed with the service; at shutdown it gets SIGTERM, and the next run goes on from its journal.
+${config.allowedHooks === '' ? '' : `Environment=${systemdQuote(`PROXWARDEN_ALLOWED_HOOKS=${config.allowedHooks}`)}\n`}# Operations run in background processes that outlive the run, so that the next run can monitor the other guests.
+# They are not killed with the service. At shutdown they get SIGTERM, and the next run resumes them from their journals.
 KillMode=process
-# Every wait in it has a limit; if it hangs all the same, the next run goes on from its journal.
+# Every wait has a timeout. If a run still hangs, it is stopped, and the next run resumes from the journal.
 TimeoutStartSec=15min
 TimeoutStopSec=30s
 UMask=0077
@@ -129,14 +129,14 @@ function confinement(config: ServiceConfig): string {
     /^\/(home|root|run\/user)\//.test(path),
   );
   return `
-# Only what it needs: the network, its state folder, and CAP_NET_RAW for ping.
+# Allow only the network, the state directory, and CAP_NET_RAW for ping.
 CapabilityBoundingSet=CAP_NET_RAW
 AmbientCapabilities=CAP_NET_RAW
 NoNewPrivileges=true
 ProtectSystem=strict
 ${config.writes.map((path) => `ReadWritePaths=${systemdQuote(path)}`).join('\n')}
 ProtectHome=${homes ? 'read-only' : 'true'}
-# Not PrivateTmp: that would be deleted when the run ends, under an operation that goes on.
+# PrivateTmp is not used, because it is deleted when the run ends, while an operation may still be running.
 TemporaryFileSystem=/tmp:mode=1777,size=64M /var/tmp:mode=1777,size=64M
 PrivateDevices=true
 DevicePolicy=closed

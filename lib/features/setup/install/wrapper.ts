@@ -34,7 +34,7 @@ export function installWrapper(
   } catch (error) {
     const code = errnoOf(error);
     if (code === undefined) throw error;
-    return `${wrapperPath} can't be written (${code}): where messages say proxwarden, type ${node} ${program}`;
+    return `cannot write ${wrapperPath} (${code}); run \`${node} ${program}\` in place of \`proxwarden\``;
   }
 }
 

@@ -6,12 +6,12 @@ export function withPair(text: string, clusters: readonly string[], restoresLast
   return [
     text.trimEnd(),
     '',
-    '# Automatic failover between the two nodes. Accepted risk: a fenced node that is powered on while ProxWarden',
-    '# is down or cannot reach it starts its old guests beside their copies (split-brain).',
+    '# Automatic failover between the two nodes. Accepted risk: if a fenced node is powered on while ProxWarden',
+    '# is down or cannot reach it, its old guests start while their copies are running (split-brain).',
     'pair:',
     `  nodes: [ ${clusters.map((name) => `'${name}'`).join(', ')} ]`,
     '  acceptRisk: unseen-power-on',
-    `  plugsRestoreLastState: ${restoresLastState} # both plugs stay off after a power cut if they were off before`,
+    `  plugsRestoreLastState: ${restoresLastState} # both plugs stay off after a power outage if they were off before`,
     '',
   ].join('\n');
 }

@@ -100,8 +100,7 @@ export async function proposeChecks(
     return [
       {
         check: { tcp: joinHostPort({ host, port: SSH }) },
-        review:
-          'ssh answers, which says that the machine runs, not that its service does: name the port of that',
+        review: 'SSH only shows that the guest is running; add a check for the port of its service',
       },
     ];
   return [await pingProposal(host, deps)];
@@ -115,8 +114,8 @@ async function pingProposal(host: string, { runtime, signal, otherwise }: PortsD
   return {
     check: { ping: host },
     review: ok
-      ? 'it answers a ping, but on no well-known port: check the service itself'
-      : `nothing of it answers this machine, not even a ping (${reason})`,
+      ? 'the guest responds to ping, but on no well-known port; add a check for its service'
+      : `the guest does not respond to the ProxWarden host, not even to ping (${reason})`,
   };
 }
 
@@ -156,11 +155,11 @@ async function dnsProposal(
     const answer = await runtime.probe({ kind: 'dns', server: host, port, name, type, ...common }, signal);
     if (!answer.ok) continue;
     const check = { server: host, name, ...(type === 'A' ? {} : { type }) };
-    return { check: { dns: check }, review: 'ask for a name that only this server can know' };
+    return { check: { dns: check }, review: 'query a name that only this server can resolve' };
   }
   return {
     check: { tcp: joinHostPort({ host, port }) },
-    note: 'name server; it answered no simple question',
+    note: 'name server; it did not respond to a test query',
   };
 }
 
@@ -192,7 +191,7 @@ async function httpProposal(
   if (status >= 500 || status < 200)
     return {
       check: tcp,
-      review: `it answered ${url} with ${status}: is it well? An http check would say more`,
+      review: `${url} returned status ${status}; check whether the service works, then use an http check`,
     };
   // The certificate is not valid for this address, but a check sends no secret.
   const insecure = scheme === 'https' ? { insecure: true } : {};
@@ -201,7 +200,7 @@ async function httpProposal(
 }
 
 function httpNote(what: string, status: number | null): string {
-  return [what, ...(status === null ? [] : [`it answered ${status}`])]
+  return [what, ...(status === null ? [] : [`returned status ${status}`])]
     .filter((part) => part !== '')
     .join(', ');
 }

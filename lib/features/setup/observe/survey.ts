@@ -59,7 +59,7 @@ export async function surveyCluster(names: ClusterNames, deps: SurveyDeps): Prom
   const included = read.filter((guest) => exclusionReason(guest) === null);
   const running = included.filter((guest) => guest.running);
   if (deps.ports !== null && running.length > 0)
-    deps.progress(`looking at some well-known ports of ${counted(running.length, guestNoun(running))} …`);
+    deps.progress(`scanning well-known ports of ${counted(running.length, guestNoun(running))} …`);
   const servers = (
     (await optional(() => api.survey.storageServers({ signal }), problems, signal)) ?? []
   ).filter((server) =>
@@ -191,12 +191,12 @@ async function agentAddresses(
   { macs, config }: Pick<ConfigFacts, 'macs' | 'config'>,
   { api, signal, withoutAgentChecks }: SurveyDeps,
 ): Promise<Pick<SurveyedGuest, 'addresses' | 'silentAgent'>> {
-  if (config.vm?.agent !== true) return { addresses: [], silentAgent: 'it has none' };
+  if (config.vm?.agent !== true) return { addresses: [], silentAgent: 'not enabled in the VM options' };
   try {
     const addresses = await api.survey.addresses(guest.node, { ...guest, macs }, { signal });
     return {
       addresses,
-      silentAgent: withoutAgentChecks === true ? 'the token may not ask it before Proxmox VE 9' : null,
+      silentAgent: withoutAgentChecks === true ? 'the token cannot query it before Proxmox VE 9' : null,
     };
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);

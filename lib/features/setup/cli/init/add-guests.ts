@@ -55,7 +55,7 @@ export async function addNewGuests(
       except: new Set(listed.map(({ vmid }) => vmid)),
       progress: log,
     });
-    for (const problem of surveyed.problems) log(`not read: ${problem}`);
+    for (const problem of surveyed.problems) log(`could not read: ${problem}`);
     const draft = buildDraft(surveyed, {
       cluster: cluster.name,
       date: new Date(runtime.clock.now()).toISOString().slice(0, 10),
@@ -115,13 +115,13 @@ function nothingNewError(cluster: string, leftOut: readonly string[], state: Sta
   const hints = [
     ...(state?.lastRunAt == null
       ? [
-          'nothing watches them from here yet: `proxwarden doctor` says what is missing, `proxwarden install` lets it look by itself',
+          'this host does not monitor them yet; run `proxwarden doctor` to check the setup, then `proxwarden install`',
         ]
       : []),
-    ...(leftOut.length === 0 ? [] : [`not in it: ${leftOut.join('; ')}`]),
+    ...(leftOut.length === 0 ? [] : [`left out: ${leftOut.join('; ')}`]),
   ];
   return new InputError(
-    `the inventory has all guests of ${cluster} that it can have; nothing was written`,
+    `found no new guest to add in ${cluster}; nothing was written`,
     hints.length === 0 ? {} : { hint: hints.join('; ') },
   );
 }
@@ -129,8 +129,8 @@ function nothingNewError(cluster: string, leftOut: readonly string[], state: Sta
 /** Offers to grant missing privileges, since a newer version may need more than an earlier one. */
 async function offerPrivileges(context: InitContext): Promise<void> {
   const { asker, flags, log } = context;
-  log(`The token of ${flags.cluster ?? ''} lacks rights that this version needs.`);
-  if (asker === null || flags.dryRun) log('`proxwarden init --rights` gives them.');
-  else if (await askYesNo(asker, 'Give them now, with the password of root?', true))
+  log(`The token of ${flags.cluster ?? ''} lacks privileges that this version needs.`);
+  if (asker === null || flags.dryRun) log('To grant them, run `proxwarden init --rights`.');
+  else if (await askYesNo(asker, "Grant them now, with root's password?", true))
     log(await updateClusterPrivileges(context));
 }

@@ -29,7 +29,7 @@ export async function chooseAddedStorages(
     (asker !== null && !flags.yes && (await askYesNo(asker, "Grant access, with root's password?", true)));
   if (!usesRoot) {
     log(
-      'They get the default storages. To change that, set failover.restoreStorage or backup.storage, and run `proxwarden init --rights`.',
+      'The new guests use the default storages. To change that, set failover.restoreStorage or backup.storage, and run `proxwarden init --rights`.',
     );
     return choicesFor(surveyed);
   }

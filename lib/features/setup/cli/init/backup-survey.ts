@@ -75,7 +75,7 @@ export async function surveyForBackupJob(
   );
   if (withoutJob.length === 0) return null;
   const uncovered = withoutJob.map(({ name }) => name);
-  const refuse = (why: string): JobSurvey => ({ uncovered, obstacle: `No job is created: ${why}` });
+  const refuse = (why: string): JobSurvey => ({ uncovered, obstacle: `No job was created: ${why}` });
 
   const storage = definitions.find((definition) => definition.storage === id);
   const node = storages.find((candidate) => candidate.storage === id && candidate.active)?.node;
@@ -85,7 +85,7 @@ export async function surveyForBackupJob(
     );
   if (isNodeLocalStorage(storage))
     return refuse(
-      `${id} is a disk of the node. Backups would fill it, and be lost with the node. Add a NAS or a Proxmox Backup Server, set backup.storage to it, and run \`proxwarden init\` again.`,
+      `${id} is local to the node. Backups would fill it, and would be lost with the node. Add a NAS or a Proxmox Backup Server, set backup.storage to it, and run \`proxwarden init\` again.`,
     );
 
   const backups = (await api.backups(node, id, options)).toSorted((a, b) => b.at - a.at);
@@ -105,7 +105,7 @@ export async function surveyForBackupJob(
   );
   if (foreign !== undefined)
     return refuse(
-      `${foreign} belongs to another guest with the same vmid, and a job would prune it. If another node writes there, give each node its own directory or namespace. If that guest was deleted, protect or remove its backups. Then run \`proxwarden init\` again.`,
+      `${foreign} belongs to another guest with the same vmid, and a job would prune it. If another node writes to that storage, give each node its own directory or namespace. If that guest was deleted, protect or remove its backups. Then run \`proxwarden init\` again.`,
     );
   const { server } = storage.location;
   const running = guests.filter(({ isRunning }) => isRunning);
@@ -186,7 +186,7 @@ async function otherDirectories(
     } catch (error) {
       rethrowUnlessExpected(error, signal);
       if (!(error instanceof PveError || error instanceof InputError)) throw error;
-      log(`Not verified whether ${cluster.name} uses the same backup directory: ${messageOf(error)}`);
+      log(`Could not verify whether ${cluster.name} uses the same backup directory: ${messageOf(error)}`);
     }
   return found;
 }

@@ -50,10 +50,11 @@ export async function offerBootHold(
     const [command] = risks.flatMap(({ commands }) => commands);
     if (command === undefined) continue;
     log(
-      `\nA node that missed a failover and boots before the others starts its originals beside their copies (split-brain). The boot hold, a systemd drop-in on each node, delays guests at boot until quorum has lasted ${HOLD_SECONDS} s.`,
+      `\nA node that missed a failover and boots before the others starts its originals while their copies are running (split-brain). The boot hold, a systemd drop-in on each node, delays guests at boot until quorum has lasted ${HOLD_SECONDS} s.`,
     );
     for (const { id, text } of risks) if (id === 'boot-qdevice') log(`${capitalize(text)}.`);
-    const question = cluster.shell === null ? 'Show the command that installs it?' : 'Install it?';
+    const question =
+      cluster.shell === null ? 'Show the command that installs the boot hold?' : 'Install the boot hold?';
     if (asker !== null && !flags.yes && (await askYesNo(asker, question, true)))
       await installBootHold(cluster, context);
     else log(`To install it later, run \`${command}\`.`);

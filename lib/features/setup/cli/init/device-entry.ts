@@ -54,7 +54,7 @@ export function storeSecret(
     const path = join(directory, `${draft.cluster}-${name}${n === 1 ? '' : `-${n}`}.secret`);
     if (existsSync(path)) continue;
     writeTokenFile({ path, value: secret });
-    log(`wrote ${path}: the secret, mode 600`);
+    log(`wrote the secret to ${path} (mode 600)`);
     return withReference(`file:${path}`);
   }
 }

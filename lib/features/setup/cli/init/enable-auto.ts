@@ -30,19 +30,21 @@ export async function enableAutoFailover(
   if (enabled.length === 0)
     throw new InputError(
       remaining.length === 0
-        ? 'all that are protected act by themselves already; nothing was written'
-        : `nothing was written: ${listed(remaining)} ${remaining.length === 1 ? 'has' : 'have'} passed no test restore, or ${remaining.length === 1 ? 'says' : 'say'} \`auto: false\``,
-      { hint: remaining.length === 0 ? undefined : `proxwarden drill ${remaining[0] ?? ''}` },
+        ? 'automatic failover is already on for all protected guests; nothing was written'
+        : `${listed(remaining)} ${remaining.length === 1 ? 'has' : 'have'} not passed a test restore, or ${remaining.length === 1 ? 'sets' : 'set'} \`auto: false\`; nothing was written`,
+      { hint: remaining.length === 0 ? undefined : `run \`proxwarden drill ${remaining[0] ?? ''}\`` },
     );
   if (!flags.dryRun)
     for (const [file, text] of texts)
-      writeOutputFile(file, text, 'nothing in it was changed; run it as the user that owns the inventory');
+      writeOutputFile(file, text, 'the file is unchanged; run the command as the owner of the inventory');
   const patch = flags.dryRun ? '' : await gitDiff([...texts.keys()], inventory.dir, invocation);
   return [
-    `${flags.dryRun ? 'would act' : 'from now on'} by ${enabled.length === 1 ? 'itself' : 'themselves'}: ${listed(enabled, 20)}`,
+    `${flags.dryRun ? 'would enable' : 'enabled'} automatic failover for ${listed(enabled, 20)}`,
     ...(remaining.length === 0
       ? []
-      : [`still by hand: ${listed(remaining, 20)}; \`proxwarden drill NAME\` tests one`]),
+      : [
+          `automatic failover is still off for ${listed(remaining, 20)}; run \`proxwarden drill NAME\` to test a restore`,
+        ]),
     ...(patch === '' ? [] : ['', patch]),
   ].join('\n');
 }

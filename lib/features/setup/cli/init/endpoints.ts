@@ -97,9 +97,12 @@ async function trustedOrThrow(
 ): Promise<EndpointTrust['shown']> {
   const { doubt, shown } = await checkEndpointTrust(url, trust, known, context);
   if (doubt === null) return shown;
-  throw new FailedError(`${url} is not used: ${doubt}; nothing was sent to it, nothing was written`, {
-    hint: 'leave it out, or find out who answers there',
-  });
+  throw new FailedError(
+    `${url} was rejected because ${doubt}; nothing was sent to it, and nothing was written`,
+    {
+      hint: 'omit this endpoint, or check which machine has that address',
+    },
+  );
 }
 
 interface DiscoveredEndpoint {
@@ -136,7 +139,7 @@ async function discoverEndpoint(
     return {
       node,
       pin: sha256 ?? null,
-      endpoint: { url, note: `${node}, which did not answer this machine`, left },
+      endpoint: { url, note: `${node}, which did not respond to the ProxWarden host`, left },
     };
   }
 }

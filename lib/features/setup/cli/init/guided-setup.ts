@@ -10,7 +10,7 @@ import type { Inventory } from '../../../../model/inventory/inventory.ts';
 import { findingBlock, groupedFindings } from '../../../doctor/tell/doctor.ts';
 import { runAsOwner } from '../../../../state/directory/owner.ts';
 import { groupBy } from '../../../../util/lists.ts';
-import { listed } from '../../../../util/text.ts';
+import { counted, listed } from '../../../../util/text.ts';
 import { askYesNo } from '../../../../cli/terminal/prompt.ts';
 import { runDiagnosis } from '../../../doctor/cli/diagnose.ts';
 import { offerAlertTarget } from './alerts.ts';
@@ -53,8 +53,10 @@ export async function runGuidedSetup(setup: GuidedSetup): Promise<string[]> {
     ...readinessLines(auto ? await diagnoseSetup(context, undefined) : diagnosed, result.draft.standalone),
     ...(diagnosed.inventory.notify.to.length > 0
       ? []
-      : ['No alert target is set. `proxwarden doctor` shows how to add one.']),
-    ...(isInstalled ? [] : [`Nothing watches them yet: ${notInstallable ?? 'type'} \`proxwarden install\`.`]),
+      : ['No notification target is set. `proxwarden doctor` shows how to add one.']),
+    ...(isInstalled
+      ? []
+      : [`The guests are not monitored yet. ${notInstallable ?? 'Run'} \`proxwarden install\`.`]),
   ];
 }
 
@@ -80,22 +82,22 @@ async function fixAndTest(
 ): Promise<SetupDiagnosis> {
   const { context, run } = setup;
   const { log } = context;
-  log('\nWould they come back? It looks at rights, backups, nodes and storages …');
+  log('\nChecking privileges, backups, nodes and storages …');
   let diagnosed = await diagnoseSetup(context, added);
   const isAgreed = await offerFixes(diagnosed, setup);
   if (isAgreed) diagnosed = await diagnoseSetup(context, added);
   const names = testableGuests(diagnosed).slice(0, added?.size ?? 1);
   if (names.length === 0) {
-    log('\nNo restore can be tried yet: there is no usable backup, or no other node.');
+    log('\nA test restore is not possible yet, because there is no usable backup or no other node.');
     return diagnosed;
   }
   log(
-    `\nWould ${listed(names)} come back? A test restores the backup without a network, and deletes the copy.`,
+    `\nA test restore of ${listed(names)} starts a copy from the backup with its network disconnected, then deletes the copy.`,
   );
-  if (!isAgreed && !(await askOrDefault(context, 'Try it now?', true))) return diagnosed;
+  if (!isAgreed && !(await askOrDefault(context, 'Run the test restore now?', true))) return diagnosed;
   for (const name of names)
     if ((await runAsOwner(context.stateDir, () => run(['drill', name]))) !== EXIT.ok)
-      log(`\`proxwarden drill ${name}\` tries it again.`);
+      log(`To repeat the test restore, run \`proxwarden drill ${name}\`.`);
   return diagnoseSetup(context, added);
 }
 
@@ -135,11 +137,11 @@ async function offerFixes({ diagnosis }: SetupDiagnosis, { context, run }: Guide
     for (const command of commands) fixes.add(command);
   }
   if (fixes.size > 0) log('A test restore follows.');
-  const isAgreed = fixes.size > 0 && (await askOrDefault(context, 'Mend it now?', true));
+  const isAgreed = fixes.size > 0 && (await askOrDefault(context, 'Fix this now?', true));
   if (isAgreed)
     for (const command of fixes) await runAsOwner(context.stateDir, () => run(command.split(' ').slice(1)));
   if (unfixed.length > 0) {
-    log('\nThis needs you; `proxwarden doctor` says how:');
+    log('\nAction required (`proxwarden doctor` shows the fixes):');
     for (const line of unfixed) log(line);
   }
   return isAgreed;
@@ -163,17 +165,16 @@ function testableGuests({ diagnosis, facts, inventory }: SetupDiagnosis): string
 
 async function offerInstall({ context, run, notInstallable }: GuidedSetup): Promise<boolean> {
   if (notInstallable !== null) return false;
-  context.log('\nIt can look by itself from now on, every ten seconds, also after a reboot of this machine.');
-  return (await askOrDefault(context, 'Install it?', true)) && (await run(['install'])) === EXIT.ok;
+  context.log('\nThe ProxWarden service polls the guests every 10 s, and starts when this host boots.');
+  return (await askOrDefault(context, 'Install the service?', true)) && (await run(['install'])) === EXIT.ok;
 }
 
 /** Asks whether to enable automatic failover, and writes the answer to the new file. */
 async function askForAuto({ context, result }: GuidedSetup): Promise<boolean> {
   context.log(
-    '\nWhen a node dies, it tells you, and waits for your word. It can also act by itself: prove that the node is off, and restore on another one what ran there. You may say so later, too.',
+    '\nBy default, ProxWarden only alerts when a node fails, and you confirm each failover. With automatic failover, it proves that the node is off, then restores its guests on another node. You can also enable this later.',
   );
-  const wanted =
-    context.flags.auto || (await askOrDefault(context, 'Shall it act by itself from now on?', false));
+  const wanted = context.flags.auto || (await askOrDefault(context, 'Enable automatic failover?', false));
   if (wanted) editInventoryFile(result.file, (text) => text.replace(/\bauto: false\b.*/, 'auto: true'));
   return wanted;
 }
@@ -194,28 +195,29 @@ function readinessLines({ diagnosis, facts, inventory }: SetupDiagnosis, standal
   const manual = ready.filter(({ name }) => audited.get(name)?.outcome !== 'automatic');
   const how =
     manual.length === 0
-      ? 'by itself'
+      ? 'Automatic failover is on.'
       : ready.every(({ failover }) => !failover.auto)
-        ? 'by hand until you say so'
-        : `${manual.length} of them only with your confirmation (\`proxwarden audit\` shows why)`;
+        ? 'Automatic failover is off.'
+        : `Failover needs your confirmation for ${manual.length} of them (\`proxwarden audit\` shows why).`;
   const reasons = groupBy(others, (guest) =>
     guest.mode === 'off'
-      ? 'the inventory says `mode: off`'
+      ? 'the inventory sets `mode: off`'
       : guest.mode === 'observe'
         ? standalone
-          ? 'no other node can take it; is there another stand-alone one? `proxwarden init`, typed again, adds it'
-          : 'no other node can take it'
-        : (audited.get(guest.name)?.why ?? 'it was not found'),
+          ? 'no target node; to add another stand-alone node, run `proxwarden init` again'
+          : 'no target node'
+        : (audited.get(guest.name)?.why ?? 'not found in the cluster'),
   );
-  if (all.length === 0) return ['There is no guest yet: type `proxwarden init` again when there is one.'];
+  if (all.length === 0)
+    return ['The inventory has no guests yet. Run `proxwarden init` again after you create one.'];
   return [
     ready.length === 0
-      ? `ready: 0 of ${all.length}; this is why:`
-      : `ready: ${ready.length} of ${all.length}, ${how}${others.length === 0 ? '' : '; this is why not the others:'}`,
+      ? `0 of ${counted(all.length, 'guest')} ${all.length === 1 ? 'is' : 'are'} ready:`
+      : `${ready.length} of ${counted(all.length, 'guest')} ${ready.length === 1 ? 'is' : 'are'} ready. ${how}${others.length === 0 ? '' : ' Not ready:'}`,
     ...[...reasons].map(([why, group]) => `  ${listed(group.map(({ name }) => name))}: ${why}`),
     ...(unverified.size === 0
       ? []
-      : [`not verified: ${unverified.size} of ${all.length}, which may recover:`]),
+      : [`${unverified.size} of ${counted(all.length, 'guest')} may recover, but could not be verified:`]),
     ...doubts.map(({ container, text }) => `  ${container}: ${text}`),
   ];
 }

@@ -66,9 +66,7 @@ function requireFlags(flags: InitFlags): void {
       : []),
   ];
   if (missing.length > 0)
-    throw new InputError(
-      `there is no terminal to ask at, and these flags are missing: ${missing.join('; ')}`,
-    );
+    throw new InputError(`without a terminal, these flags are required: ${missing.join('; ')}`);
 }
 
 /** Runs `init`. Nothing is written until the very end. Throws ProxwardenErrors that explain what to do. */
@@ -90,7 +88,7 @@ async function runInit(context: InitContext): Promise<InitResult> {
   const existing = existingInventory(context);
   for (const storage of [flags.backupStorage, flags.restoreStorage])
     if (storage !== undefined && !isValidName('storage', storage))
-      throw new InputError(`${plainText(storage)} is not the id of a storage`);
+      throw new InputError(`${plainText(storage)} is not a valid storage ID`);
   if (flags.cluster !== undefined) inventoryFileFor(flags.cluster, dir, existing);
   const given = await resolveEndpoints(context, existing);
   const known = findClusterByEndpoint(given, existing);
@@ -137,7 +135,7 @@ async function resolveEndpoints(
     // The value is not echoed, since it may be or contain root's password.
     if (url === undefined)
       throw new InputError(`value ${index + 1} of --endpoint is not an API endpoint`, {
-        hint: 'write https://HOST:8006, without a user or a password',
+        hint: 'use https://HOST:8006, without a user or a password',
       });
     return url;
   });
@@ -147,13 +145,13 @@ async function resolveEndpoints(
   const question =
     known === undefined
       ? 'Address of one node, for example 10.0.0.11:'
-      : `Address of one node, or Enter to look for new guests in ${known.name}:`;
+      : `Address of one node, or Enter to search for new guests in ${known.name}:`;
   for (;;) {
     const answer = await asker.ask(question);
     if (answer === '' && known !== undefined) return [...known.endpoints];
     const url = parse(answer);
     if (url !== undefined) return [url];
-    log('That is not an address: write a host, HOST:PORT or https://HOST:PORT.');
+    log('Invalid address. Enter HOST, HOST:PORT or https://HOST:PORT.');
   }
 }
 
@@ -183,7 +181,7 @@ async function logIn(
   const { flags, asker, log } = context;
   if (asker !== null && flags.token === undefined && flags.passwordFile === undefined)
     log(
-      'ProxWarden needs a user of its own there. With the password of root it makes one, now; the password is kept nowhere. If you have made a token yourself, give that.',
+      "ProxWarden needs a dedicated API user. Enter root's password to create one; the password is not stored. If you have already created an API token, enter the token instead.",
     );
   for (;;) {
     const login = await obtainLogin(context);
@@ -193,13 +191,13 @@ async function logIn(
       const isRefused = error instanceof PveError && (error.status === 401 || isLoginRefused(error));
       if (!isRefused || flags.token !== undefined) throw error;
       const hint = isSecondFactor(error)
-        ? 'type as root on a node what `proxwarden init --print` shows, and give the token that it makes'
+        ? 'run `proxwarden init --print`, run the printed commands as root on a node, and use the token that they create'
         : error.hint;
       if (flags.passwordFile !== undefined) throw new FailedError(error.message, { hint, cause: error });
       const isTypo = login.token === null && !isSecondFactor(error);
       log(
         isTypo
-          ? `${given[0] ?? ''} does not take that for the password of ${ROOT_PAM}.`
+          ? `${given[0] ?? ''} rejected the password of ${ROOT_PAM}.`
           : `${error.message}${hint === undefined ? '' : `; ${hint}`}`,
       );
     }
@@ -217,7 +215,7 @@ async function firstContact(
   const api = createClient(given.slice(0, 1), trust.tls, login, context);
   try {
     const names = await api.survey.names({ signal });
-    if (!names.quorate) context.log('This cluster has no quorum at the moment: what it shows may be old.');
+    if (!names.quorate) context.log('The cluster has no quorum, so its data may be out of date.');
     const certificates = await api.survey.certificates({ signal });
     const known = {
       names,
@@ -293,7 +291,7 @@ async function surveyAndDraft(
     });
     const backupStorage = await selectStorage('backup', surveyed, flags.backupStorage, context);
     const restoreStorage = await selectStorage('rootdir', surveyed, flags.restoreStorage, context);
-    for (const problem of surveyed.problems) log(`not read: ${problem}`);
+    for (const problem of surveyed.problems) log(`could not read: ${problem}`);
     const storages = [backupStorage, restoreStorage].flatMap(storagesOfChoice);
     const madeFile =
       login.token === null ? await createDedicatedToken(api, { cluster, storages }, context) : null;

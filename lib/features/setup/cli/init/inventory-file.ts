@@ -19,8 +19,8 @@ export function existingInventory({ dir, invocation }: InitContext): Inventory |
     return loadInventory(dir, { env: invocation.runtime.env });
   } catch (error) {
     if (!(error instanceof InventoryError)) throw error;
-    throw new InputError(`the inventory in ${dir} has problems, so nothing is added to it`, {
-      hint: '`proxwarden validate` lists them; or name another folder with --output',
+    throw new InputError(`the inventory in ${dir} is not valid, so nothing was added`, {
+      hint: 'run `proxwarden validate` to list the problems, or choose another directory with --output',
       cause: error,
     });
   }
@@ -32,8 +32,8 @@ export function inventoryFileFor(cluster: string, dir: string, existing: Invento
   if (existsSync(file)) throw fileExistsError(file);
   const known = existing?.clusters[cluster];
   if (known !== undefined)
-    throw new InputError(`${known.file} is about the cluster ${cluster} already; nothing was written`, {
-      hint: 'init writes whole files and changes none; --cluster NAME gives this one another name',
+    throw new InputError(`${known.file} already defines the cluster ${cluster}; nothing was written`, {
+      hint: 'choose another name for this cluster with --cluster NAME',
     });
   return file;
 }
@@ -47,8 +47,8 @@ export function nextInventoryFile(cluster: string, dir: string): string {
 }
 
 function fileExistsError(file: string): InputError {
-  return new InputError(`${file} exists already, and init never overwrites; nothing was written`, {
-    hint: 'move it away, or name another folder with --output; --dry-run prints the file instead',
+  return new InputError(`${file} already exists, and init does not overwrite files; nothing was written`, {
+    hint: 'move the file away, choose another directory with --output, or print the new file with --dry-run',
   });
 }
 
@@ -58,9 +58,9 @@ export function assertNewEndpoints(endpoints: readonly string[], existing: Inven
     const duplicate = cluster.endpoints.find((endpoint) => endpoints.includes(endpoint));
     if (duplicate !== undefined)
       throw new InputError(
-        `${cluster.file} has ${duplicate} already, as cluster ${cluster.name}; nothing was written`,
+        `${cluster.file} already lists ${duplicate} for the cluster ${cluster.name}; nothing was written`,
         {
-          hint: 'init writes whole files and changes none; --output DIR writes into another folder',
+          hint: 'to write a separate inventory, choose another directory with --output DIR',
         },
       );
   }

@@ -17,7 +17,7 @@ function rootLogin(password: string, { flags }: InitContext): InitLogin {
   // --endpoint takes every word that follows it. As a host name, the password would be sent to a name server.
   if (flags.endpoint.includes(password))
     throw new InputError("root's password is on the command line, after --endpoint", {
-      hint: 'leave it out, and change it if your shell keeps a history',
+      hint: 'remove the password from the command, and change it if your shell keeps a history',
     });
   return { credentials: { kind: 'password', user: ROOT_PAM, password }, token: null };
 }
@@ -34,7 +34,7 @@ export async function obtainLogin(context: InitContext): Promise<InitLogin> {
     return rootLogin(await readPasswordFile(flags.passwordFile, context.invocation), context);
   if (asker === null) throw new InputError('--token or --password-file is missing');
   for (;;) {
-    const given = await asker.secret(`Password of ${ROOT_PAM}, or a token (it is not shown):`);
+    const given = await asker.secret(`Password of ${ROOT_PAM}, or an API token (not shown):`);
     if (given === '') continue;
     try {
       const token = await parseTokenInput(given, asker, context);

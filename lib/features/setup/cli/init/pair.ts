@@ -26,9 +26,9 @@ import { withRootClient } from './update-privileges.ts';
 export type PairMode = 'automatic' | 'manual';
 
 const PRICES: Readonly<Record<PairMode, string>> = {
-  automatic: `With a smart plug on each node, failover can be automatic, and onboot stays on. Each node then waits ${ONBOOT_DELAY_SECONDS} s at every boot (${ONBOOT_DELAY_KEY}), in which ProxWarden turns off the onboot of old copies. The remaining risk (unseen-power-on): a fenced node that is powered on while ProxWarden is down or cannot reach it starts them.`,
+  automatic: `With a smart plug on each node, failover can be automatic, and onboot stays on. Each node then waits ${ONBOOT_DELAY_SECONDS} s at every boot (${ONBOOT_DELAY_KEY}), which gives ProxWarden time to turn off onboot for old copies. One risk remains (unseen-power-on): if a fenced node is powered on while ProxWarden is down or cannot reach it, the old copies start.`,
   manual:
-    'With `autostart: proxwarden`, you confirm each failover, and ProxWarden turns onboot off for every protected guest. After a boot or a power cut, no such guest starts while the ProxWarden host or the other node is down. Removing the key, or `uninstall`, turns onboot on again.',
+    'With `autostart: proxwarden`, you confirm each failover, and ProxWarden turns onboot off for every protected guest. After a boot or a power outage, these guests do not start while the ProxWarden host or the other node is down. Removing the key, or `uninstall`, turns onboot on again.',
 };
 
 /**
@@ -45,7 +45,7 @@ export async function offerPairSetup(context: InitContext): Promise<void> {
   const unprotected = nodes.filter((node) => startsOriginals(inventory, node));
   if (nodes.length < 2 || unprotected.length === 0) return;
   log(
-    '\nA stand-alone node starts its guests when it boots, also those that were failed over (split-brain). Failover is blocked until you choose how to prevent that.',
+    '\nA stand-alone node starts its guests when it boots, including those that were failed over (split-brain). Failover is blocked until you choose how to prevent that.',
   );
   const ask = async (question: string): Promise<boolean> =>
     asker !== null && !flags.yes && askYesNo(asker, question, false);
@@ -75,11 +75,11 @@ export async function setUpPair(mode: PairMode, context: InitContext): Promise<v
     );
   const [unplugged] = mode === 'automatic' ? nodes.filter((node) => !hasPlug(node)) : [];
   if (unplugged !== undefined)
-    throw new InputError(`${unplugged.node} has no fence that switches its power`, {
+    throw new InputError(`${unplugged.node} has no fence device that can switch its power`, {
       hint: `add its plug under nodes: in ${unplugged.cluster.file}`,
     });
   context.log(PRICES[mode]);
-  if (context.flags.dryRun) context.log('Nothing was changed (--dry-run).');
+  if (context.flags.dryRun) context.log(`Would set up ${mode} failover for these nodes.`);
   else if (mode === 'automatic') await setUpAutomatic(inventory, nodes, context);
   else
     setUpManual(
@@ -107,8 +107,8 @@ function setUpManual(nodes: readonly StandaloneNode[], { log }: InitContext): vo
     const text = withOwnAutostart(readText(file), name);
     if (text === null) log(`Set \`defaults.failover.autostart: proxwarden\` for ${name} in ${file}.`);
     else {
-      writeOutputFile(file, text, 'nothing in it was changed');
-      log(`${file} now has \`autostart: proxwarden\`. The next run turns onboot off.`);
+      writeOutputFile(file, text, 'the file is unchanged');
+      log(`${file} now sets \`autostart: proxwarden\`. The next run turns onboot off.`);
     }
   }
 }
@@ -125,13 +125,13 @@ async function setUpAutomatic(
   const file = clusters.at(-1)?.file;
   if (file !== undefined && clusters.every(({ pair }) => pair === undefined)) {
     log(
-      'A plug that is off must stay off after a power cut. Its setting is often called "restore last state".',
+      'A plug that is off must stay off after a power outage. This setting is often called "restore last state".',
     );
     const isConfirmed =
       asker !== null && !flags.yes && (await askYesNo(asker, 'Do both plugs have that setting?', false));
     const names = clusters.map(({ name }) => name);
-    writeOutputFile(file, withPair(readText(file), names, isConfirmed), 'nothing in it was changed');
-    log(`${file} now has \`pair\`.`);
+    writeOutputFile(file, withPair(readText(file), names, isConfirmed), 'the file is unchanged');
+    log(`${file} now sets \`pair\`.`);
   }
   if (Object.values(inventory.guests).some(({ failover }) => failover.autostart === 'proxwarden'))
     log('The pair does not need `autostart: proxwarden`. Remove the key to turn onboot on again.');

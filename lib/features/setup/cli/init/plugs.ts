@@ -43,14 +43,14 @@ export async function offerPlugs(
       const outlet = `${address.host}/${address.outlet ?? 1}`;
       try {
         const owner = owners.get(outlet);
-        if (owner !== undefined) throw new InputError(`it is the plug of ${owner}`);
+        if (owner !== undefined) throw new InputError(`it is already assigned to ${owner}`);
         const secret = await asker.secret('Password of the plug (not shown; Enter for none):');
         const plug = await identifyPlug(address, secret, context);
         const entry = storeSecret(plug, `${node}-plug`, result, context);
         editInventoryFile(result.file, (text) => withFence(text, node, entry));
         owners.set(outlet, node);
         log(
-          `The plug of ${node} reports power on. \`proxwarden doctor\` shows how to verify that it cuts ${node}.`,
+          `The plug of ${node} reports power on. \`proxwarden doctor\` shows how to verify that it powers off ${node}.`,
         );
         break;
       } catch (error) {
@@ -88,5 +88,7 @@ async function identifyPlug(
       throw new InputError('it reports power off, so it cannot be the plug of a running node');
     reasons.add(read?.detail ?? '');
   }
-  throw new InputError(`no Shelly or Tasmota plug could be read there (${[...reasons].join('; ')})`);
+  throw new InputError(
+    `no Shelly or Tasmota plug could be read at that address (${[...reasons].join('; ')})`,
+  );
 }

@@ -124,8 +124,8 @@ async function applyPlan(
     return await applyPrivilegePlan(plan, root, signal);
   } catch (error) {
     if (!signal.aborted) throw error;
-    throw new InterruptedError(`interrupted: a part of it has been made in ${cluster}`, {
-      hint: 'type the command again: it goes on from there',
+    throw new InterruptedError(`interrupted; the API access in ${cluster} is only partly set up`, {
+      hint: 'run the command again to resume',
       cause: error,
     });
   }
@@ -137,19 +137,17 @@ async function confirmPlan(
   { asker, flags, log }: InitContext,
 ): Promise<void> {
   if (isEmptyPrivilegePlan(plan)) return;
-  log(
-    `${flags.dryRun ? 'This would be made' : 'This will be made'} in ${plainText(cluster)}, and nothing else:`,
-  );
+  log(`ProxWarden ${flags.dryRun ? 'would' : 'will'} create only the following in ${plainText(cluster)}:`);
   for (const line of privilegePlanText(plan)) log(line);
   if (flags.dryRun || flags.yes) return;
   if (asker !== null) {
-    if (!(await askYesNo(asker, 'Make it?', true)))
-      throw new InputError('nothing was made, nothing was written');
+    if (!(await askYesNo(asker, 'Apply these changes?', true)))
+      throw new InputError('canceled; nothing was created or written');
   } else if (extendsExistingAccess(plan))
     throw new InputError(
-      `${plan.user} or a role of it is there already and would get more rights; nothing was made`,
+      `${plan.user} or one of its roles already exists, and would get more privileges; nothing was created`,
       {
-        hint: '--yes agrees to that',
+        hint: 'confirm with --yes',
       },
     );
 }

@@ -41,7 +41,7 @@ export async function findStandaloneNodes(
     } catch (error) {
       rethrowUnlessExpected(error, invocation.signal);
       if (!(error instanceof PveError || error instanceof InputError)) throw error;
-      log(`not read: ${messageOf(error)}`);
+      log(`could not read: ${messageOf(error)}`);
     }
   }
   return found;
@@ -87,17 +87,17 @@ export async function offerNewNode(
     if (names.length === 0) continue;
     const files = listed([...texts.keys()]);
     log(
-      `\nNo other node could take ${listed(names, 10)} of ${node} so far. ${place} can, once ${files} says so.`,
+      `\nThere is no target node for ${listed(names, 10)} on ${node} yet. ${place} can be added as a target node in ${files}.`,
     );
-    const isWanted = flags.yes || (asker !== null && (await askYesNo(asker, 'Write it there?', true)));
+    const isWanted = flags.yes || (asker !== null && (await askYesNo(asker, 'Add the target node?', true)));
     if (isWanted) {
       for (const [file, text] of texts)
         writeOutputFile(
           file,
           withRemoteStorages(text, { [added.cluster]: added.storage }),
-          'nothing in it was changed',
+          'the file is unchanged',
         );
-      log(`${files} says so now.`);
-    } else log(`In place of \`mode: observe\` write there: nodes: [ ${place}, ${node} ]`);
+      log(`Updated ${files}.`);
+    } else log(`To add it later, replace \`mode: observe\` with \`nodes: [ ${place}, ${node} ]\`.`);
   }
 }

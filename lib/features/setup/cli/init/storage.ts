@@ -16,11 +16,11 @@ export async function selectStorage(
     if (proposed.storage === NO_STORAGE) log(proposed.review ?? '');
     return proposed;
   }
-  const what = content === 'backup' ? 'Storage of the backups' : "Storage for the copies' disks";
+  const what = content === 'backup' ? 'Backup storage' : 'Storage for restored disks';
   for (;;) {
     const answer = await asker.ask(`${what} (${candidates.join(', ')})`, proposed.storage);
     if (answer === proposed.storage) return proposed;
     if (candidates.includes(answer)) return chooseStorage(surveyed, content, answer);
-    log(`There is no such storage: ${candidates.join(', ')}.`);
+    log(`Unknown storage. Enter one of ${candidates.join(', ')}.`);
   }
 }

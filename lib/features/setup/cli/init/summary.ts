@@ -9,21 +9,23 @@ import { toJson } from '../../../../tell/formats/json.ts';
 /** `file`: the display name. `where`: the flag that selects its directory, or empty. `next`: add the next steps. */
 export function initSummary(result: InitResult, file: string, where: string, next: boolean): string {
   const { draft, tokenFile } = result;
-  if (!result.isNew && draft.containers.length === 0) return `${file} has all guests already`;
+  if (!result.isNew && draft.containers.length === 0) return `${file} already lists all guests`;
   const off = draft.containers.filter(({ mode }) => mode === 'off').length;
   const hasSchema = existsSync(join(dirname(result.file), 'schema.json'));
   return [
     `wrote ${file}: ${count(draft.nodes.length, 'node')}, ${count(draft.containers.length, guestNoun(draft.containers))}${off === 0 ? '' : ` (${off} off)`}, ${draft.leftOut.length} left out`,
-    ...(tokenFile === null ? [] : [`wrote ${tokenFile}: the API token, mode 600`]),
+    ...(tokenFile === null ? [] : [`wrote the API token to ${tokenFile} (mode 600)`]),
     ...(draft.token.startsWith('env:')
-      ? [`the token is read from ${draft.token.slice('env:'.length)}: keep it set`]
+      ? [
+          `the token is read from the variable ${draft.token.slice('env:'.length)}, which must be set for every run`,
+        ]
       : []),
     ...(hasSchema || !next
       ? []
       : [`for your editor: proxwarden validate --schema > ${join(dirname(file), 'schema.json')}`]),
     ...(next
       ? [
-          `next: ${result.reviews === 0 ? '' : `look at ${count(result.reviews, 'place')} marked REVIEW in it, then `}type \`proxwarden doctor${where}\``,
+          `next: ${result.reviews === 0 ? '' : `check ${count(result.reviews, 'comment')} marked REVIEW in the file, then `}run \`proxwarden doctor${where}\``,
         ]
       : []),
   ].join('\n');

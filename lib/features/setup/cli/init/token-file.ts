@@ -21,7 +21,7 @@ export function resolveTokenPath(named: string, { dir, invocation }: InitContext
   // Git ignores a lab's directory.
   if (dirname(path) !== findLabDir(dir) && from !== '..' && !from.startsWith(`..${sep}`) && !isAbsolute(from))
     throw new InputError(
-      'the token does not belong into the inventory folder, which is kept in git; nothing was written',
+      'the token file must be outside the inventory directory, which is kept in git; nothing was written',
     );
   return path;
 }
@@ -83,7 +83,7 @@ export function writeTokenFile({ path, value }: TokenFile): () => void {
     createDirectory(dirname(path));
     createFile(path, `${value}\n`, 0o600);
   } catch (error) {
-    throw new FailedError(`cannot write the token's file ${path}: ${messageOf(error)}; nothing was written`, {
+    throw new FailedError(`cannot write the token file ${path}: ${messageOf(error)}; nothing was written`, {
       cause: error,
     });
   }
@@ -100,7 +100,7 @@ export function reserveTokenFile(path: string): void {
     // An empty file was left by an interrupted `init`.
     if (statSync(path, { throwIfNoEntry: false })?.size !== 0) createFile(path, '', 0o600);
   } catch (error) {
-    throw new FailedError(`cannot write the token's file ${path}: ${messageOf(error)}; nothing was made`, {
+    throw new FailedError(`cannot write the token file ${path}: ${messageOf(error)}; nothing was created`, {
       cause: error,
     });
   }

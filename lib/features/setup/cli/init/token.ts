@@ -37,13 +37,14 @@ export async function parseTokenInput(
   if (/^(file|env):/.test(given)) {
     if (referenceExists(given, context)) return tokenFromReference(given, context);
     // A password may start like a reference, so the input is not echoed.
-    if (await askYesNo(asker, "That names no variable or file. Is it root's password?", false)) return null;
+    if (await askYesNo(asker, "No such variable or file exists. Did you enter root's password?", false))
+      return null;
     throw new InputError('the variable or file with the token does not exist');
   }
   // The lab, for example, prints the path of its token. A password is never the path of an existing file.
   if (isAbsolute(given) && existsSync(given)) return tokenFromReference(`file:${given}`, context);
   const value = SECRET.test(given)
-    ? `${await asker.ask('That is the secret of a token. Whose?', DEFAULT_TOKEN_ID)}=${given}`
+    ? `${await asker.ask('You entered a token secret. Token ID:', DEFAULT_TOKEN_ID)}=${given}`
     : given;
   if (!isToken(value)) return null;
   registerTokenSecret(value);
@@ -83,9 +84,9 @@ function readRef(written: string, { dir, invocation }: InitContext): string {
   if (!parsed.success) {
     registerTokenSecret(written);
     throw new InputError(
-      'the API token is given by reference: env:NAME or file:PATH (absolute, or inside the inventory)',
+      'specify the API token as env:NAME or file:PATH (absolute, or inside the inventory)',
       {
-        hint: 'if that was the token itself, it may be in your history of commands now: make a new one',
+        hint: 'if you passed the token itself, replace it, because it may now be in your shell history',
       },
     );
   }
@@ -103,7 +104,7 @@ function readRef(written: string, { dir, invocation }: InitContext): string {
 function resolveInsideInventory(dir: string, path: string): string {
   const found = resolveInside(dir, path);
   if ('path' in found) return found.path;
-  throw new InputError(`the token's file ${path} ${found.message}`, { hint: found.fix });
+  throw new InputError(`the token file ${path} ${found.message}`, { hint: found.fix });
 }
 
 /** The inventory's reference to an entered token, and the file to write for it, if any. */
@@ -117,7 +118,7 @@ export async function chooseTokenStorage(
   if (asker === null || flags.dryRun)
     return { ref: `env:PROXWARDEN_${cluster.toUpperCase().replaceAll('-', '_')}_TOKEN`, file: null };
   const answer = await asker.ask(
-    'File for the token, mode 600',
+    'File to store the token in (mode 600)',
     freeTokenPath(cluster, token.value, context.dir),
   );
   const path = resolveTokenPath(answer, context);

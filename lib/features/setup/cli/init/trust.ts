@@ -21,7 +21,7 @@ export interface EndpointTrust {
 }
 
 const COMPARE_HINT =
-  'compare it on the node: `pvenode cert info`, or System → Certificates in its web interface';
+  'compare the fingerprint with `pvenode cert info` on the node, or with System → Certificates in its web interface';
 
 /**
  * Reads the certificate of the first endpoint, and verifies it by the flags or by prompting. Throws FailedError if it
@@ -35,7 +35,11 @@ export async function establishTrust(endpoint: string, context: InitContext): Pr
   const tls: Tls = { kind: 'system' };
   if (flags.systemRoots) {
     if (shown.distrusted !== null)
-      throw untrustedError(endpoint, shown, `this system's roots don't vouch for it (${shown.distrusted})`);
+      throw untrustedError(
+        endpoint,
+        shown,
+        `it cannot be verified with this system's root certificates (${shown.distrusted})`,
+      );
     return { tls, written: tls, ca: undefined, shown, how: 'signed by a public CA' };
   }
   return trustByPrompt(endpoint, shown, context);
@@ -51,7 +55,7 @@ function fetchCertificate(
 
 function untrustedError(endpoint: string, shown: PeerCertificateInfo, why: string): FailedError {
   return new FailedError(
-    `the certificate of ${endpoint} is not trusted: ${why}; nothing was sent to it, nothing was written`,
+    `the certificate of ${endpoint} is not trusted, because ${why}; nothing was sent or written`,
     { hint: `its SHA-256 is ${shown.sha256}; ${COMPARE_HINT}` },
   );
 }
@@ -64,11 +68,10 @@ async function trustByFingerprint(
   const sha256 = parseFingerprint(given);
   if (sha256 === undefined)
     throw new InputError(
-      '--fingerprint is not a SHA-256 fingerprint: 64 hexadecimal digits, with or without colons',
+      '--fingerprint must be a SHA-256 fingerprint (64 hexadecimal digits, with or without colons)',
     );
   const shown = await fetchCertificate(endpoint, undefined, context);
-  if (shown.sha256 !== sha256)
-    throw untrustedError(endpoint, shown, 'it is not the one that --fingerprint names');
+  if (shown.sha256 !== sha256) throw untrustedError(endpoint, shown, 'it does not match --fingerprint');
   const tls: Tls = { kind: 'fingerprint', sha256: [sha256] };
   return { tls, written: tls, ca: undefined, shown, how: 'given by --fingerprint' };
 }
@@ -78,7 +81,7 @@ async function trustByCa(endpoint: string, given: string, context: InitContext):
   const ca = readCa(path);
   const shown = await fetchCertificate(endpoint, ca, context);
   if (shown.distrusted !== null)
-    throw untrustedError(endpoint, shown, `${given} doesn't vouch for it (${shown.distrusted})`);
+    throw untrustedError(endpoint, shown, `it cannot be verified with ${given} (${shown.distrusted})`);
   const inside = relative(context.dir, path);
   const isInside = inside !== '' && inside !== '..' && !inside.startsWith(`..${sep}`) && !isAbsolute(inside);
   const written: Tls = { kind: 'ca', path: isInside ? inside : path };
@@ -92,7 +95,7 @@ function readCa(path: string): string {
     return pem;
   } catch (error) {
     throw new InputError(`the CA file ${path} cannot be used: ${messageOf(error)}`, {
-      hint: 'it is /etc/pve/pve-root-ca.pem of any node, in PEM form',
+      hint: 'use a copy of /etc/pve/pve-root-ca.pem from any node (PEM format)',
       cause: error,
     });
   }
@@ -104,17 +107,17 @@ async function trustByPrompt(
   context: InitContext,
 ): Promise<EndpointTrust> {
   const { asker, log } = context;
-  const unconfirmedError = untrustedError(endpoint, shown, 'nobody has confirmed it');
+  const unconfirmedError = untrustedError(endpoint, shown, 'it was not confirmed');
   if (asker === null) throw unconfirmedError;
-  log(`${endpoint} shows this certificate; nothing has been sent to it yet:`);
+  log(`${endpoint} presents this certificate (nothing has been sent yet):`);
   // In two halves, so that it fits on a line and can be compared by eye.
   log(`  SHA-256    ${shown.sha256.slice(0, 48)}`);
   log(`             ${shown.sha256.slice(48)}`);
   log(`  subject    ${shown.subject}`);
-  log(`  issuer     ${shown.issuer}${shown.distrusted === null ? ' (this system trusts it)' : ''}`);
-  log(`  valid till ${shown.validTo}`);
+  log(`  issuer     ${shown.issuer}${shown.distrusted === null ? ' (trusted by this system)' : ''}`);
+  log(`  expires    ${shown.validTo}`);
   log(`${COMPARE_HINT[0]?.toUpperCase()}${COMPARE_HINT.slice(1)}.`);
-  if (!(await asker.confirm('Is it the same there?'))) throw unconfirmedError;
+  if (!(await asker.confirm('Does the fingerprint match?'))) throw unconfirmedError;
   const tls: Tls =
     shown.distrusted === null ? { kind: 'system' } : { kind: 'fingerprint', sha256: [shown.sha256] };
   return { tls, written: tls, ca: undefined, shown, how: 'confirmed by you' };
@@ -141,6 +144,6 @@ export async function checkEndpointTrust(
     };
   return {
     shown,
-    doubt: known.has(shown.sha256) ? null : 'it shows a certificate that no node of the cluster has',
+    doubt: known.has(shown.sha256) ? null : 'its certificate belongs to no node of the cluster',
   };
 }

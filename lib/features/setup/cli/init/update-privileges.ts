@@ -21,7 +21,7 @@ interface PrintedCommands {
 }
 
 const PVE8_NOTE =
-  'Proxmox VE 8 calls some privileges invalid. That does no harm: it takes what stands behind the next `||`.';
+  'Proxmox VE 8 rejects some privileges as invalid. This is harmless, because the command after `||` then runs.';
 
 const SDN_NOTE =
   'If guests use SDN vnets, repeat the line with /sdn/zones/localnetwork for each of their zones.';
@@ -34,12 +34,12 @@ export function initialSetupCommands({
   return {
     commands: privilegeCommands(PROXWARDEN_USER, storages, false),
     about: [
-      'Type this as root on any node. The last line shows the token, once: `init` asks for it.',
+      'Run these commands as root on any node. The last one shows the token only once. Enter it when `init` asks for it.',
       PVE8_NOTE,
       SDN_NOTE,
       ...(backupStorage === undefined || restoreStorage === undefined
         ? [
-            '`nas` stands for the storage of your backups, `local-lvm` for that of the copies’ disks: name yours, or give --backup-storage and --restore-storage.',
+            'Replace `nas` with your backup storage and `local-lvm` with the storage for restored disks, or pass --backup-storage and --restore-storage.',
           ]
         : []),
     ],
@@ -52,7 +52,7 @@ export async function missingPrivilegeCommands(context: InitContext): Promise<Pr
   return {
     commands: privilegeCommands(tokenId, storages, true, optional),
     about: [
-      `Type this as root on any node of ${cluster.name}; what is there already does no harm.`,
+      `Run these commands as root on any node of ${cluster.name}. Errors about items that already exist are harmless.`,
       PVE8_NOTE,
       SDN_NOTE,
     ],
@@ -84,10 +84,10 @@ export async function updateClusterPrivileges(context: InitContext): Promise<str
   const changed = await withRootClient(cluster, context, (root) =>
     grantMissingPrivileges(root, { cluster: cluster.name, tokenId, storages, optional }, context),
   );
-  if (!changed) return `${tokenId} has all rights that it needs in ${cluster.name}`;
+  if (!changed) return `${tokenId} already has all required privileges in ${cluster.name}`;
   return context.flags.dryRun
     ? 'nothing was changed'
-    : `${tokenId} has got them: \`proxwarden doctor\` looks again`;
+    : `granted the privileges to ${tokenId}; run \`proxwarden doctor\` to verify them`;
 }
 
 /** Throws InputError if the cluster is unknown or the choice is ambiguous. */
@@ -97,10 +97,11 @@ export function selectCluster(inventory: Inventory | null, named: string | undef
   const [only = '', another] = names;
   const found = getOwn(clusters, named ?? (another === undefined ? only : ''));
   if (found !== undefined) return found;
-  if (names.length === 0) throw new InputError('there is no inventory yet', { hint: 'proxwarden init' });
+  if (names.length === 0)
+    throw new InputError('there is no inventory yet', { hint: 'run `proxwarden init`' });
   throw new InputError(
     named === undefined ? 'the inventory has several clusters' : `the inventory has no cluster ${named}`,
-    { hint: `--cluster ${names.join(', or --cluster ')}` },
+    { hint: `add --cluster ${names.join(' or --cluster ')}` },
   );
 }
 
@@ -144,11 +145,11 @@ export async function withRootClient<T>(
       if (!(error instanceof PveError) || !isLoginRefused(error)) throw error;
       if (isSecondFactor(error))
         throw new InputError(error.message, {
-          hint: 'type as root on a node what `proxwarden init --rights --print` shows',
+          hint: 'run `proxwarden init --rights --print`, then run the printed commands as root on a node',
           cause: error,
         });
       if (flags.passwordFile !== undefined || asker === null) throw error;
-      log(`${cluster.name} does not take that for the password of ${ROOT_PAM}.`);
+      log(`${cluster.name} rejected the password of ${ROOT_PAM}.`);
     } finally {
       await api.close();
     }

@@ -34,7 +34,7 @@ export async function applyPrivilegePlan(
   for (const { role, lacks, isNew } of plan.roles)
     await accounts[isNew ? 'addRole' : 'extendRole'](role, lacks, { signal });
   if (plan.createsUser) await accounts.addUser(user, 'ProxWarden', { signal });
-  if (plan.createsPool) await accounts.addPool(DRILL_POOL, 'test copies of ProxWarden', { signal });
+  if (plan.createsPool) await accounts.addPool(DRILL_POOL, 'ProxWarden test copies', { signal });
   for (const grant of plan.grants) await accounts.grant(grant, { signal });
   return token === null ? null : accounts.addToken(user, token, 'ProxWarden', { signal });
 }

@@ -32,8 +32,9 @@ function createdFile(dir: string): DurableJson<CreatedFile> {
   return new DurableJson(join(dir, 'made.json'), {
     schema: CreatedFile,
     version: 1,
-    what: 'record of what init has made in clusters',
-    advice: 'move it away: `uninstall --cluster` then removes nothing, all else goes on',
+    what: 'record of what init created in clusters',
+    advice:
+      'move the file away; `uninstall --cluster` then removes nothing, and other commands are not affected',
     indent: 2,
   });
 }

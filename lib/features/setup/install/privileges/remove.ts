@@ -75,14 +75,14 @@ export async function uninstallBlockers(
     })),
     ...reserved.flatMap(({ guest, ...reservedGuest }) => copyBlocker(guest, reservedGuest)),
     ...protectedBackups.map(({ name, volid }) => ({
-      text: `the backup ${volid} is protected since an outage`,
+      text: `the backup ${volid} is still protected because of an outage`,
       commands: [`proxwarden ack ${name}`, RUN_ONCE],
     })),
     ...(foreignTask === undefined
       ? []
       : [
           {
-            text: `another machine uses the token: ${formatAgo(foreignTask.startedAt, now)} it began a ${foreignTask.type} on ${foreignTask.node} that no journal here knows; run this there, and wait until that task is 24 h old`,
+            text: `another host uses the token (it started a ${foreignTask.type} task on ${foreignTask.node} ${formatAgo(foreignTask.startedAt, now)}, which is in no local journal); uninstall ProxWarden on that host, and wait until the task is 24 h old`,
             commands: ['proxwarden uninstall'],
           },
         ]),

@@ -22,18 +22,18 @@ export function privilegePlanText(plan: PrivilegePlan): string[] {
     ([, given]) => [...new Set(given.map(({ path }) => path))].join(', '),
   );
   return [
-    ...(plan.createsUser ? [`  a user    ${user}`] : []),
-    ...(token === null ? [] : [`  a token   ${user}!${token}`]),
-    ...(plan.createsPool ? [`  a pool    ${DRILL_POOL}, for test copies`] : []),
-    ...(plan.createsUser || grants.length === 0 ? [] : [`  ${existingUserText(plan)} gets`]),
+    ...(plan.createsUser ? [`  user      ${user}`] : []),
+    ...(token === null ? [] : [`  token     ${user}!${token}`]),
+    ...(plan.createsPool ? [`  pool      ${DRILL_POOL}, for test copies`] : []),
+    ...(plan.createsUser || grants.length === 0 ? [] : [`  ${existingUserText(plan)}, and gets`]),
     ...[...grantsByPath].flatMap(([where, given]) => [
-      `  rights on ${where}`,
+      `  privileges on ${where}`,
       ...given.flatMap(([role]) => privilegeLines(role, plan)),
     ]),
     ...roles
       .filter(({ isNew }) => !isNew)
       .flatMap(({ role, lacks }) => [
-        `  The role ${role} is there already. Whoever has it gets this, too:`,
+        `  The role ${role} already exists. Everyone with this role also gets:`,
         ...privilegeLines(role, plan, lacks),
       ]),
   ];
@@ -44,7 +44,7 @@ function existingUserText({ user, tokens }: PrivilegePlan): string {
     tokens.length === 0
       ? ''
       : `, with ${tokens.length === 1 ? 'its token' : 'its tokens'} ${tokens.join(', ')}`;
-  return `${user} is there already${holders}. It`;
+  return `${user} already exists${holders}`;
 }
 
 function privilegeLines(role: Role, { before9 }: PrivilegePlan, only?: readonly string[]): string[] {

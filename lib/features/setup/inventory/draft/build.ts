@@ -10,13 +10,13 @@ import type { Draft, DraftGuest, ProposedCheck, SurveyedCluster, SurveyedGuest }
 /** Why a guest is excluded from the file, or null. */
 export function exclusionReason(guest: Omit<SurveyedGuest, 'checks' | 'addresses'>): string | null {
   if (guest.template) return 'it is a template';
-  if (roleOf(guest) !== 'other') return 'it is a copy that ProxWarden has made';
+  if (roleOf(guest) !== 'other') return 'it is a copy created by ProxWarden';
   if (guest.managedByHa)
-    return "Proxmox's own HA manages it; take it out of HA first if ProxWarden is to protect it";
+    return 'it is managed by Proxmox VE HA; to protect it with ProxWarden, remove it from HA first';
   if (guest.problem !== null)
-    return `its configuration could not be read (${guest.problem}); run init again when its node answers, or add it by hand`;
-  if (guest.lock !== null) return `it is locked (${guest.lock}); run init again later, or add it by hand`;
-  if (!isValidName('node', guest.node)) return 'the name of its node cannot be written in an inventory';
+    return `its configuration could not be read (${guest.problem}); run init again when its node responds, or add it manually`;
+  if (guest.lock !== null) return `it is locked (${guest.lock}); run init again later, or add it manually`;
+  if (!isValidName('node', guest.node)) return 'the name of its node is not valid in an inventory';
   return null;
 }
 
@@ -66,7 +66,7 @@ function chooseGuests(
   const whyNot = (guest: SurveyedGuest): string | null =>
     exclusionReason(guest) ??
     (guest.serves?.includes(backupStorage) === true
-      ? `it is the server of ${backupStorage}, so it cannot be restored from there; add it manually with another backup.storage`
+      ? `it is the server of ${backupStorage}, so it cannot be restored from that storage; add it manually with another backup.storage`
       : null);
   const sorted = surveyed.guests.toSorted((a, b) => a.vmid - b.vmid);
   const included = sorted.filter((guest) => whyNot(guest) === null);
@@ -117,8 +117,7 @@ function draftGuest(
 /** The proposed check if no service responds but the guest agent does, which proves more than ssh or a ping. */
 export const AGENT_CHECK: ProposedCheck = {
   check: { agent: 'ping' },
-  review:
-    'its guest agent answers, which says that the system runs, not that its service does: name the port of that',
+  review: 'the guest agent only shows that the system is running; add a check for the port of the service',
 };
 
 /**
@@ -126,7 +125,7 @@ export const AGENT_CHECK: ProposedCheck = {
  */
 export const RUNS_CHECK: ProposedCheck = {
   check: { runs: true },
-  review: `${STATUS_ONLY_TEXT}: name a port of it if you can`,
+  review: `${STATUS_ONLY_TEXT}; add a check for a port if possible`,
 };
 
 /** The checks that the survey found; else a ping, which every host should answer. */
@@ -138,8 +137,8 @@ function checksOf(guest: SurveyedGuest): readonly ProposedCheck[] {
       ? []
       : [guest.silentAgent === null ? AGENT_CHECK : RUNS_CHECK];
   const review = guest.running
-    ? 'check the service itself, not only its host'
-    : 'it was stopped: check its service, not only its host';
+    ? 'a ping only shows that the guest is running; add a check for its service'
+    : 'the guest was stopped, so its ports are unknown; add a check for its service';
   return [{ check: { ping: address }, review }];
 }
 
@@ -159,23 +158,24 @@ function remarksOf(
   const where = addresses.length === 0 ? '' : `, ${addresses.slice(0, 3).join(', ')}`;
   const remarks = [`${guest.hostname === '' ? guestLabel(guest) : guest.hostname} on ${guest.node}${where}`];
   if (guest.dynamic && addresses.length > 0)
-    remarks.push('REVIEW: it gets an address by DHCP: reserve that for its MAC, which a copy keeps');
+    remarks.push('REVIEW: this guest uses DHCP; reserve the address for its MAC address, which copies keep');
   else if (guest.silentAgent === null)
-    remarks.push('REVIEW: if it gets its address by DHCP, reserve that for its MAC, which a copy keeps');
-  if (!guest.running)
-    remarks.push('REVIEW: it was not running; remove `mode: off` if it is to be looked after');
+    remarks.push(
+      'REVIEW: if this guest uses DHCP, reserve the address for its MAC address, which copies keep',
+    );
+  if (!guest.running) remarks.push('REVIEW: this guest was not running; remove `mode: off` to protect it');
   else if (addresses.length === 0 && guest.type === 'qemu' && guest.silentAgent !== null)
     remarks.push(
-      `REVIEW: its address is known to its guest agent alone, which says nothing (${guest.silentAgent ?? 'none'}):`,
-      'install qemu-guest-agent in it, turn it on in its options, and write `agent: ping` in place of `runs: true`',
+      `REVIEW: the address of this VM is unknown, because the guest agent is not available (${guest.silentAgent ?? 'none'}).`,
+      'Install qemu-guest-agent in the VM, enable it in the VM options, and replace `runs: true` with `agent: ping`.',
     );
   else if (addresses.length === 0 && guest.type !== 'qemu')
-    remarks.push('REVIEW: no address of it is known; add checks and remove `mode: off`');
+    remarks.push('REVIEW: the address of this guest is unknown; add checks and remove `mode: off`');
   if (mode === 'observe')
     remarks.push(
-      'It is only observed while no other node may take it. `proxwarden init`, typed again, adds another stand-alone node.',
+      'Only monitored, because there is no target node. To add another stand-alone node, run `proxwarden init` again.',
     );
-  if (!guest.onboot && targets.length > 0) remarks.push('It does not start with its node (onboot=0).');
+  if (!guest.onboot && targets.length > 0) remarks.push('This guest does not start at boot (onboot=0).');
   for (const obstacle of guest.obstacles.slice(0, 5)) remarks.push(`REVIEW: ${obstacle}`);
   return remarks;
 }

@@ -78,14 +78,14 @@ export function chooseStorage(
 ): StorageChoice {
   const candidates = storageCandidates(surveyed, content);
   const chosen = wanted === undefined ? candidates[0] : candidates.find((each) => each.storage === wanted);
-  const purpose = content === 'backup' ? 'backups' : `${guestNoun(surveyed.guests)}s' disks`;
+  const purpose = content === 'backup' ? 'backups' : `${guestNoun(surveyed.guests)} disks`;
   if (chosen === undefined)
     return wanted === undefined
       ? {
           storage: NO_STORAGE,
-          review: `the token sees no storage for ${purpose}: name one, and give the token Datastore.Audit on it`,
+          review: `the token cannot see any storage for ${purpose}; set one, and grant the token Datastore.Audit on it`,
         }
-      : { storage: wanted, review: `the token sees no storage of that name for ${purpose}` };
+      : { storage: wanted, review: `the token cannot see a storage of this name for ${purpose}` };
   const guests = includedGuests(surveyed);
   const defaults =
     content === 'backup' ? { storage: chosen.storage } : storagesByNode(surveyed, chosen.storage, guests);
@@ -103,14 +103,17 @@ export function chooseStorage(
   const concerns = [
     ...(content === 'backup' && !chosen.shared
       ? [
-          'it is not shared, so the backups of a dead node are out of reach: use a NAS or a Proxmox Backup Server',
+          'this storage is not shared, so the backups of a failed node are unreachable; use a NAS or a Proxmox Backup Server',
         ]
       : []),
     ...chosen.lacks
       .filter((type) => inheriting.some((guest) => diskContent(guest) === type))
-      .map((type) => `it takes no ${type}, which some of the guests need: \`pvesm set\` allows it`),
+      .map(
+        (type) =>
+          `this storage lacks the content type ${type}, which some guests need; add it with \`pvesm set\``,
+      ),
     ...(without.length > 0
-      ? [`${without.join(', ')} ${without.length === 1 ? 'has' : 'have'} none of that name`]
+      ? [`${without.join(', ')} ${without.length === 1 ? 'has' : 'have'} no storage of this name`]
       : []),
   ];
   return {
