@@ -249,3 +249,13 @@ test('down ends the lab, answers, and only then stops listening', { timeout }, a
   await assert.rejects(client.status(), FailedError);
   await assert.rejects(connectLab(dir), { name: 'InputError', message: `no lab is running for ${dir}` });
 });
+
+test('a VM that is started or stopped manually is called a VM', { timeout }, async (t) => {
+  const { lab, dir } = await start(t);
+  lab.containers = [
+    { type: 'qemu', vmid: 105, node: 'pve1', hostname: 'nvr', state: 'running', onboot: true, tags: [] },
+  ];
+  const client = await connectLab(dir);
+  assert.equal(await client.perform('stop-by-hand', 'nvr'), 'VM 105 was stopped manually');
+  assert.equal(await client.perform('start-by-hand', 'nvr'), 'VM 105 was started manually');
+});

@@ -57,19 +57,19 @@ async function tellStory({ lab }: RunningLab, stage: Stage): Promise<ExitCode> {
   };
   const expect = (what: string, got: ExitCode, ...wanted: ExitCode[]): void => {
     if (!wanted.includes(got))
-      throw new FailedError(`the demo went wrong: ${what} ended with ${got}, not ${wanted.join(' or ')}`);
+      throw new FailedError(`the demo failed: ${what} exited with ${got} instead of ${wanted.join(' or ')}`);
   };
 
-  scene('Three nodes of Proxmox VE 9.1, four containers and a virtual machine, all is well');
+  scene('A healthy Proxmox VE 9.1 cluster: three nodes, four containers and one VM');
   expect('check-and-failover', await run('check-and-failover'), EXIT.ok);
   expect('check', await run('check'), EXIT.ok);
 
-  scene('Node pve1 dies: power loss. It held dns, web and homeassistant');
+  scene('Node pve1 loses power. It was running dns, web and homeassistant');
   lab.kill('pve1');
   const killedAt = runtime.clock.now();
   await runtime.clock.sleep((10_000 / SPEED) | 0, signal);
 
-  scene('Cron calls check-and-failover; three failures in a row are needed');
+  scene('Cron runs check-and-failover; a failover needs three consecutive failures');
   let code: ExitCode = EXIT.ok;
   for (let n = 1; n <= 3; n += 1) {
     code = await run('check-and-failover');
@@ -80,27 +80,27 @@ async function tellStory({ lab }: RunningLab, stage: Stage): Promise<ExitCode> {
   }
   expect('the failover', code, EXIT.ok);
 
-  scene('The services answer again, from other nodes');
+  scene('The services are up again on other nodes');
   await runtime.clock.sleep(INTERVAL_SECONDS * 600, signal);
   expect('check', await run('check'), EXIT.ok);
 
-  scene('Somebody switches pve1 on again, and the old copies with it');
+  scene('pve1 is powered on again, with the originals still on its disk');
   lab.revive('pve1');
   await waitUntil(stage.invocation, () => lab.status().nodes.every((n) => n.api));
   await runtime.clock.sleep((14_000 / SPEED) | 0, signal);
   expect('check-and-failover', await run('check-and-failover'), EXIT.ok);
   expect('status', await run('status'), EXIT.ok);
 
-  scene('What happened');
+  scene('Timeline');
   io.out(timeline(stage, killedAt));
   const violations = lab.violations;
   io.out(
     violations.length === 0
-      ? '\nNever two copies at once: the lab recorded no violation.'
+      ? '\nNo split-brain: no guest ever ran twice at the same time.'
       : violations.map((v) => `VIOLATION: ${v.text}`).join('\n'),
   );
   const typed = programIn(runtime.env);
-  printOut(io, `Play yourself: ${typed} lab up --background, and beside it ${typed} status --watch`);
+  printOut(io, `To try it yourself, run \`${typed} lab up --background\`, then \`${typed} status --watch\`.`);
   return violations.length === 0 ? EXIT.ok : EXIT.failed;
 }
 
@@ -120,7 +120,7 @@ function timeline({ state, invocation }: Stage, killedAt: number): string {
       `${op.action?.from.node ?? '?'}/${op.action?.from.vmid ?? '?'} → ${op.data.target?.node ?? '?'}/${op.data.live?.vmid ?? '?'}`,
     ]);
   return table(
-    ['GUEST', 'DETECTED', 'DECIDED', 'RESTORED', 'VERIFIED', 'DATA LOST', 'MOVED'],
+    ['GUEST', 'DETECTED', 'DECIDED', 'RESTORED', 'VERIFIED', 'DATA LOSS', 'MOVED'],
     rows,
     invocation.io.columns,
     ['DECIDED'],
@@ -130,7 +130,8 @@ function timeline({ state, invocation }: Stage, killedAt: number): string {
 async function waitUntil({ runtime, signal }: Invocation, done: () => boolean): Promise<void> {
   const until = runtime.clock.now() + 30_000;
   while (!done()) {
-    if (runtime.clock.now() > until) throw new FailedError('the demo went wrong: the node did not come back');
+    if (runtime.clock.now() > until)
+      throw new FailedError('the demo failed: the node did not come back online');
     await runtime.clock.sleep(100, signal);
   }
 }

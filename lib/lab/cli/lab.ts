@@ -83,7 +83,7 @@ export async function runLab(args: LabArgs, invocation: Invocation, root: string
     return report.violations.length === 0 ? EXIT.ok : EXIT.failed;
   }
   if (args.name === undefined)
-    throw new InputError(`\`lab ${args.action}\` what? Name a node, a guest or a storage`);
+    throw new InputError(`\`lab ${args.action}\` needs the name of a node, a guest or a storage`);
   printOut(io, await client.perform(args.action, args.name));
   return EXIT.ok;
 }
@@ -98,8 +98,7 @@ async function upInBackground(
   const { dir } = ground;
   await refuseSecondLab(dir);
   const script = process.argv[1];
-  if (script === undefined)
-    throw new FailedError('the lab can only go to the background from the installed command');
+  if (script === undefined) throw new FailedError('--background works only with the installed command');
   createDirectory(labDirectory(dir), 0o700);
   const logFile = join(labDirectory(dir), 'lab.log');
   const log = openSync(logFile, 'w', 0o600);
@@ -126,10 +125,10 @@ async function upInBackground(
     return EXIT.ok;
   }
   throw new FailedError(
-    `the lab did not come up: ${
+    `the lab did not start: ${
       readFileSync(logFile, 'utf8')
         .trim()
-        .replace(/^proxwarden: /, '') || `no answer within ${START_WITHIN_MS / 1000} s`
+        .replace(/^proxwarden: /, '') || `no response within ${START_WITHIN_MS / 1000} s`
     }`,
   );
 }
@@ -178,9 +177,9 @@ function formatReport(report: LabReport, columns: number): string {
   );
   const violations =
     report.violations.length === 0
-      ? 'rule 1 (never two): no violation'
+      ? 'no split-brain recorded'
       : report.violations.map((v) => `VIOLATION ${formatStamp(v.at)} ${v.text}`).join('\n');
-  const device = report.qdevice === null ? [] : [`QDevice: ${report.qdevice === 'votes' ? 'up' : 'away'}`];
+  const device = report.qdevice === null ? [] : [`QDevice: ${report.qdevice === 'votes' ? 'up' : 'down'}`];
   const problems = report.problems.map((p) => `problem: ${p}`);
   return [
     nodes,

@@ -26,7 +26,7 @@ export async function connectLab(
 ): Promise<LabClient> {
   const run = await readRunFile(resolve(dir));
   if (run === null) {
-    throw new InputError(`no lab is running for ${dir}`, { hint: 'Start one with `proxwarden lab up`.' });
+    throw new InputError(`no lab is running for ${dir}`, { hint: 'start one with `proxwarden lab up`' });
   }
   const { control, token } = run;
   async function ask<T>(method: 'GET' | 'POST', path: string, schema: z.ZodType<T>): Promise<T> {
@@ -41,7 +41,7 @@ export async function connectLab(
       });
     } catch (error) {
       if (signal?.aborted === true) throw error;
-      throw new FailedError(`the lab (process ${run?.pid}) doesn't answer: ${messageOf(error)}`, {
+      throw new FailedError(`the lab (process ${run?.pid}) does not respond: ${messageOf(error)}`, {
         cause: error,
       });
     }
@@ -52,8 +52,8 @@ export async function connectLab(
     }
     const answer = schema.safeParse(body);
     if (!answer.success) {
-      throw new FailedError('the lab gives an answer of another version of ProxWarden', {
-        hint: 'End it with `proxwarden lab down` and start it again.',
+      throw new FailedError('the running lab was started by another version of ProxWarden', {
+        hint: 'stop it with `proxwarden lab down`, then start it again',
         cause: answer.error,
       });
     }

@@ -81,7 +81,7 @@ export async function labUp(options: LabUpOptions): Promise<RunningLab> {
     throw new InputError(`the lab's speed must be above 0, not ${speed}`);
   if (startSeconds !== undefined && !(startSeconds >= 0 && startSeconds <= MOST_START_SECONDS))
     throw new InputError(
-      `a container of the lab starts in 0 to ${MOST_START_SECONDS} seconds, not in ${startSeconds}`,
+      `the start time of a guest must be 0 to ${MOST_START_SECONDS} seconds, not ${startSeconds}`,
     );
   const { api, ...others } = examplePorts(portBase, shape);
   const ports = { ...api, ...others };

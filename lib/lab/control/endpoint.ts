@@ -1,6 +1,7 @@
 /** The token-protected HTTP endpoint on loopback through which the `lab` command controls a running lab. */
 import { timingSafeEqual } from 'node:crypto';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { KINDS } from '../guests/kind.ts';
 import { InputError, ProxwardenError, messageOf } from '../../util/errors.ts';
 import { LAB_VERBS, LabSsh, type LabReport, type LabVerb } from './protocol.ts';
 import { runBySsh } from './root-shell.ts';
@@ -85,7 +86,7 @@ async function respond(options: ControlOptions, request: IncomingMessage): Promi
   }
   const verb = LAB_VERBS.find((candidate) => candidate === command);
   if (request.method !== 'POST' || (verb === undefined && command !== 'down')) {
-    return { status: 404, body: { error: `the lab knows no ${request.method} ${command}` } };
+    return { status: 404, body: { error: `the lab does not support ${request.method} ${command}` } };
   }
   if (verb !== undefined) {
     const message = await perform(options, verb, url.searchParams.get('name') ?? '');
@@ -116,7 +117,7 @@ async function perform(options: ControlOptions, verb: LabVerb, name: string): Pr
   const nodeNames = nodes.map((entry) => entry.name);
   const hostnames = containers.map((entry) => entry.hostname);
   const node = (): string => known('node', nodeNames, name);
-  const hostname = (): string => known('container', hostnames, name);
+  const hostname = (): string => known('guest', hostnames, name);
   switch (verb) {
     case 'kill':
       lab.kill(node());
@@ -125,44 +126,44 @@ async function perform(options: ControlOptions, verb: LabVerb, name: string): Pr
       const before = nodes.find((entry) => entry.name === node());
       if (before?.power === 'on')
         return before.network === 'cut'
-          ? `${name} was never off, only cut off the network: \`lab mend ${name}\` brings it back`
-          : `${name} is on already`;
+          ? `${name} is powered on, but disconnected from the network; run \`lab mend ${name}\` to reconnect it`
+          : `${name} is already powered on`;
       lab.revive(name);
-      return `${name} has power again and boots`;
+      return `${name} is powered on and booting`;
     }
     case 'shutdown':
     case 'reboot': {
       if (nodes.find((entry) => entry.name === node())?.power === 'off') return `${name} is off`;
       lab[verb](name);
-      return `${name} shuts its containers down, then ${verb === 'reboot' ? 'reboots' : 'powers off'}`;
+      return `${name} shuts down its guests, then ${verb === 'reboot' ? 'reboots' : 'powers off'}`;
     }
     case 'cut':
       lab.cut(node());
-      return `${name} is cut off the network; its containers run on`;
+      return `${name} is disconnected from the network; its guests keep running`;
     case 'expect-one':
       if (nodes.find((entry) => entry.name === node())?.power === 'off') return `${name} is off`;
       lab.expectOne(name);
-      return `root has typed \`pvecm expected 1\` on ${name}`;
+      return `ran \`pvecm expected 1\` as root on ${name}`;
     case 'hang':
       lab.hang(node());
-      return `the API of ${name} hangs: it accepts connections and answers nothing`;
+      return `the API of ${name} hangs: it accepts connections, but never responds`;
     case 'mend-network':
       lab.mendNetwork(node());
       lab.unhang(name);
-      return `${name} is on the network again, and its API answers`;
+      return `${name} is reconnected to the network, and its API responds`;
     case 'break':
       lab.breakService(hostname());
-      return `the services of ${name} no longer answer; it runs on`;
+      return `the services of ${name} no longer respond; the guest keeps running`;
     case 'mend':
       if (nodeNames.includes(name)) return perform(options, 'mend-network', name);
       lab.mendService(hostname());
-      return `the services of ${name} answer again`;
+      return `the services of ${name} respond again`;
     case 'fill':
       lab.fill(known('storage', storages, name));
       return `storage ${name} is full`;
     case 'drain':
       lab.drain(known('storage', storages, name));
-      return `storage ${name} has room again`;
+      return `storage ${name} has free space again`;
     case 'unmount':
     case 'mount': {
       const [storage = '', from] = name.split('@', 2);
@@ -170,8 +171,8 @@ async function perform(options: ControlOptions, verb: LabVerb, name: string): Pr
         known('storage', storages, storage),
         from === undefined ? from : known('node', nodeNames, from),
       );
-      const of = from === undefined ? '' : ` of ${from}`;
-      return `storage ${storage} is ${verb === 'mount' ? `in reach${of} again` : `out of reach${of}`}`;
+      const of = from === undefined ? '' : ` from ${from}`;
+      return `storage ${storage} is ${verb === 'mount' ? `reachable${of} again` : `unreachable${of}`}`;
     }
     case 'verify':
     case 'spoil': {
@@ -181,14 +182,14 @@ async function perform(options: ControlOptions, verb: LabVerb, name: string): Pr
       return `verification of ${name}: ${result}`;
     }
     case 'start-by-hand': {
-      const { vmid, node: on } = copyOf(containers, name);
-      await lab.startByHand(vmid, on);
-      return `CT ${vmid} was started by hand`;
+      const copy = copyOf(containers, name);
+      await lab.startByHand(copy.vmid, copy.node);
+      return `${KINDS[copy.type].word} ${copy.vmid} was started manually`;
     }
     case 'stop-by-hand': {
-      const { vmid, node: on } = copyOf(containers, name);
-      await lab.stopByHand(vmid, on);
-      return `CT ${vmid} was stopped by hand`;
+      const copy = copyOf(containers, name);
+      await lab.stopByHand(copy.vmid, copy.node);
+      return `${KINDS[copy.type].word} ${copy.vmid} was stopped manually`;
     }
     default:
       return verb satisfies never;
@@ -202,7 +203,7 @@ function known(kind: string, names: readonly string[], name: string): string {
 
 function unknown(kind: string, names: readonly string[], name: string): InputError {
   return new InputError(`the lab has no ${kind} ${name === '' ? 'without a name' : name}`, {
-    hint: `Its ${kind}s are ${[...new Set(names)].toSorted().join(', ')}.`,
+    hint: `use one of ${[...new Set(names)].toSorted().join(', ')}`,
   });
 }
 
@@ -215,14 +216,14 @@ function copyOf(containers: LabStatus['containers'], text: string): LabStatus['c
   );
   if (first === undefined)
     throw unknown(
-      'container',
+      'guest',
       containers.map((entry) => entry.hostname),
       text,
     );
   if (others.length === 0) return first;
   const which = [first, ...others].map((entry) => `${entry.vmid}@${entry.node}`);
   throw new InputError(`there are ${which.length} copies of ${name}`, {
-    hint: `Say which: ${which.join(', ')}.`,
+    hint: `use one of ${which.join(', ')}`,
   });
 }
 
@@ -230,11 +231,11 @@ function copyOf(containers: LabStatus['containers'], text: string): LabStatus['c
 function performOnDevice(lab: LabControl, verb: LabVerb): string {
   const gone = ['kill', 'shutdown', 'cut'].includes(verb);
   if (!gone && !['revive', 'mend', 'mend-network'].includes(verb))
-    throw new InputError(`\`lab ${verb}\` is not for the QDevice`, {
-      hint: '`lab kill qdevice` takes it away, `lab revive qdevice` brings it back',
+    throw new InputError(`\`lab ${verb}\` does not apply to the QDevice`, {
+      hint: 'run `lab kill qdevice` to stop it, or `lab revive qdevice` to start it',
     });
   lab.setDevice(gone ? 'away' : 'votes');
   return gone
-    ? 'the QDevice is gone, and its vote with it'
-    : 'the QDevice is back, and votes in some seconds';
+    ? 'the QDevice is down, and no longer votes'
+    : 'the QDevice is up, and will vote in a few seconds';
 }

@@ -43,18 +43,18 @@ export function greeting(
     `  API    ${endpoints.join(' ')}`,
     `  token  ${join(labDirectory(dir), 'token')}`,
     holds
-      ? 'it runs here until Ctrl-C ends it; in another terminal, all commands use it after'
-      : 'all commands use it after',
+      ? 'press Ctrl-C to stop the lab; to use it from another terminal, run'
+      : 'to use the lab in all commands, run',
     // The lab's ssh program provides root access to the nodes.
     `  export PROXWARDEN_INVENTORY=${quoted(dir)}${isPair(shape) ? ` PATH=${quoted(join(labDirectory(dir), 'bin'))}:"$PATH"` : ''}`,
     'then try',
     ...tries.map(([command, what]) => `  ${programIn(env)} ${command.padEnd(width)}  ${what}`),
     '',
-    'to practise the set-up of a cluster of your own, type',
+    'to practice setting up your own cluster, run',
     // This makes every command that `init` suggests use the same inventory.
     `  export PROXWARDEN_INVENTORY=${near(practiceDirectory(dir), cwd)}`,
     `  ${programIn(env)} init`,
-    'and have at hand',
+    'and enter or compare these values',
     ...forInit(dir, endpoints[0] ?? ''),
   ].join('\n');
 }
@@ -86,15 +86,17 @@ function quoted(path: string): string {
 function toTry(shape: Topology): (readonly [command: string, what: string])[] {
   const { standalone, qdevice } = shape;
   return [
-    ['doctor', 'what would happen if a node died now'],
-    ['check-and-failover', 'what the timer runs: all is well'],
-    ...(isPair(shape) ? [['rehearse pve1', 'tries its plug, which counts from then on'] as const] : []),
-    ['lab kill pve1', 'power loss; dns and web were on it'],
-    ...(standalone ? [['fence off pve1 --yes pve1', 'no other node can say that it is off'] as const] : []),
-    ['check-and-failover', 'three times, some seconds apart'],
-    ...(qdevice ? [['lab kill qdevice', 'the third vote goes, too'] as const] : []),
-    ['status', 'where everything is now'],
-    ['lab revive pve1', 'it boots, with the originals on it'],
-    ['lab down', 'ends it'],
+    ['doctor', 'show what would happen if a node failed'],
+    ['check-and-failover', 'what the timer runs; all is healthy'],
+    ...(isPair(shape) ? [['rehearse pve1', 'test its plug, so that it counts as proof'] as const] : []),
+    ['lab kill pve1', 'cut the power of the node with dns and web'],
+    ...(standalone
+      ? [['fence off pve1 --yes pve1', 'fence it; no other node can prove it off'] as const]
+      : []),
+    ['check-and-failover', 'run three times, a few seconds apart'],
+    ...(qdevice ? [['lab kill qdevice', 'stop the QDevice too'] as const] : []),
+    ['status', 'show where each guest runs now'],
+    ['lab revive pve1', 'boot the node that has the originals'],
+    ['lab down', 'stop the lab'],
   ];
 }

@@ -47,8 +47,8 @@ export function labSettingsFor(
     try {
       writeExample(ground, root);
     } catch (error) {
-      throw new InputError(`the lab's inventory can't be written to ${dir}: ${messageOf(error)}`, {
-        hint: 'name another folder with --inventory',
+      throw new InputError(`cannot write the lab's inventory to ${dir}: ${messageOf(error)}`, {
+        hint: 'choose another directory with --inventory',
         cause: error,
       });
     }
@@ -57,25 +57,28 @@ export function labSettingsFor(
   // Otherwise the lab's files would end up beside a real inventory, and commands would then store their state there.
   const text = texts.find((candidate) => candidate.includes(LAB_TOKEN));
   if (text === undefined)
-    throw new InputError(`${dir} is not an inventory for the lab: no file in it uses ${LAB_TOKEN}`, {
-      hint: '`proxwarden lab up --inventory FOLDER` makes one in a new folder',
+    throw new InputError(`${dir} is not a lab inventory, because none of its files uses ${LAB_TOKEN}`, {
+      hint: 'run `proxwarden lab up --inventory DIR` to create one in a new directory',
     });
   const shape = topologyIn(text);
   const flags = topologyFlags(wanted.shape ?? shape);
   if (flags !== topologyFlags(shape)) {
     const beside = join(dirname(dir), `example${flags.replaceAll(/ -*/g, '-')}`);
     if (!wanted.fixed && beside !== dir) return labSettingsFor(beside, { ...wanted, fixed: true }, root);
-    throw new InputError(`the inventory in ${dir} was made by \`proxwarden lab up${topologyFlags(shape)}\``, {
-      hint: `\`proxwarden lab up${flags} --inventory FOLDER\` makes one in a new folder`,
-    });
+    throw new InputError(
+      `the inventory in ${dir} was created by \`proxwarden lab up${topologyFlags(shape)}\``,
+      {
+        hint: `run \`proxwarden lab up${flags} --inventory DIR\` to create an inventory in a new directory`,
+      },
+    );
   }
   const ports = [...texts.join('\n').matchAll(/https:\/\/127\.0\.0\.1:(\d+)/g)].map(([, port]) =>
     Number(port),
   );
   const portBase = ports.length === 0 ? PORT_BASE : Math.min(...ports) - FIRST_API;
   if (wanted.portBase !== undefined && wanted.portBase !== portBase)
-    throw new InputError(`the inventory in ${dir} is for the port base ${portBase}, not ${wanted.portBase}`, {
-      hint: `\`proxwarden lab up --port-base ${wanted.portBase} --inventory FOLDER\` makes one in a new folder`,
+    throw new InputError(`the inventory in ${dir} uses the port base ${portBase}, not ${wanted.portBase}`, {
+      hint: `run \`proxwarden lab up --port-base ${wanted.portBase} --inventory DIR\` to create an inventory in a new directory`,
     });
   return { dir, portBase, shape };
 }
@@ -86,6 +89,6 @@ function textsIn(dir: string): string[] {
     return files.map((name) => readFileSync(join(dir, name), 'utf8'));
   } catch (error) {
     if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return [];
-    throw new InputError(`the lab's inventory can't be read: ${messageOf(error)}`, { cause: error });
+    throw new InputError(`cannot read the lab's inventory: ${messageOf(error)}`, { cause: error });
   }
 }

@@ -21,8 +21,8 @@ export async function runBySsh(
 ): Promise<string> {
   const sent = readOrder(command);
   if (sent === null)
-    throw new InputError('a node of the lab does only what ProxWarden asks for', {
-      hint: '`proxwarden lab --help` shows what else can be done to it',
+    throw new InputError('lab nodes only run the commands that ProxWarden sends', {
+      hint: 'run `proxwarden lab --help` for other ways to control a node',
     });
   const { node, order } = sent;
   try {

@@ -53,11 +53,11 @@ function runFilePath(dir: string): string {
 export async function createLabDirectory(dir: string): Promise<string> {
   const folder = labDirectory(dir);
   try {
-    if (!(await stat(dir)).isDirectory()) throw new InputError(`${dir} is not a folder`);
+    if (!(await stat(dir)).isDirectory()) throw new InputError(`${dir} is not a directory`);
     await mkdir(folder, { mode: 0o700 });
   } catch (error) {
     if (codeOf(error) === 'ENOENT') {
-      throw new InputError(`the inventory folder ${dir} does not exist`, { cause: error });
+      throw new InputError(`the inventory directory ${dir} does not exist`, { cause: error });
     }
     if (codeOf(error) !== 'EEXIST') throw error;
     // The directory may have been created manually, or with another umask.
@@ -83,7 +83,7 @@ async function parseRunFile(dir: string): Promise<RunFile | null> {
     text = readRegularFile(path).bytes.toString('utf8');
   } catch (error) {
     if (codeOf(error) === 'ENOENT' || codeOf(error) === 'ENOTDIR') return null;
-    throw new InputError(`${path}, which says where the lab is, can't be read: ${messageOf(error)}`, {
+    throw new InputError(`cannot read the lab's run file ${path}: ${messageOf(error)}`, {
       cause: error,
     });
   }
@@ -96,7 +96,7 @@ async function parseRunFile(dir: string): Promise<RunFile | null> {
   const parsed = RunFile.safeParse(value);
   if (parsed.success) return parsed.data;
   throw new InputError(`${path} is not the run file of a lab`, {
-    hint: 'Make sure that no lab is running there, then remove it.',
+    hint: 'make sure that no lab is running for this inventory, then remove the file',
   });
 }
 
@@ -130,9 +130,9 @@ export async function refuseSecondLab(dir: string): Promise<void> {
 
 function locked(dir: string, pid: number | undefined): LockedError {
   return new LockedError(
-    `a lab is running for ${dir} already${pid === undefined ? '' : ` (process ${pid})`}`,
+    `a lab is already running for ${dir}${pid === undefined ? '' : ` (process ${pid})`}`,
     {
-      hint: 'Use it, or end it with `proxwarden lab down`.',
+      hint: 'use that lab, or stop it with `proxwarden lab down`',
     },
   );
 }

@@ -29,14 +29,14 @@ export function topologyFromFlags(typed: {
     pbs,
   };
   if (!Number.isInteger(shape.nodes) || shape.nodes < 2 || shape.nodes > MAX_NODES)
-    throw new InputError(`the lab has 2 to ${MAX_NODES} nodes, not ${shape.nodes}`);
+    throw new InputError(`the lab supports 2 to ${MAX_NODES} nodes, not ${shape.nodes}`);
   if (qdevice && standalone)
-    throw new InputError('a QDevice votes in a cluster, and stand-alone nodes have none', {
-      hint: 'leave out --standalone or --qdevice',
+    throw new InputError('stand-alone nodes cannot have a QDevice, because they form no cluster', {
+      hint: 'omit --standalone or --qdevice',
     });
   if (qdevice && shape.nodes % 2 === 1)
-    throw new InputError(`a QDevice is for an even number of nodes, not for ${shape.nodes}`, {
-      hint: 'an odd number needs no further vote: leave out --qdevice, or take --nodes 2',
+    throw new InputError(`a QDevice needs an even number of nodes, not ${shape.nodes}`, {
+      hint: 'omit --qdevice, or use --nodes 2',
     });
   return shape;
 }
