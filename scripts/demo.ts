@@ -3,7 +3,7 @@ import { defineCommand } from '../lib/cli/command.ts';
 import { runDemo } from '../lib/lab/cli/demo.ts';
 
 export const demo = defineCommand({
-  flags: (y) => y.example('$0 demo', 'needs nothing but this; in a terminal it draws its progress'),
+  flags: (y) => y.example('$0 demo', 'needs no cluster or setup; shows live progress in a terminal'),
   run: async (_args, invocation) =>
     runDemo(invocation, (await import('./commands.ts')).COMMANDS, join(import.meta.dirname, '..')),
 });

@@ -8,7 +8,7 @@ export const doctor = defineCommand({
       .example('$0 doctor', 'list problems and their fixes, and predict the effect of a node failure')
       .example('$0 doctor dns --json', 'print the findings for one guest as JSON, each with a stable id')
       .epilogue(
-        'exit code: 0 nothing to fix, 3 warnings or failures (except a missing alert target), 1 no cluster could be reached',
+        'Exit codes: 0 if there is nothing to fix, 3 for warnings or failures (except a missing notification target), 1 if no cluster could be reached.',
       ),
   run: (args, invocation) => runDoctor(args, invocation),
 });

@@ -56,7 +56,7 @@ export const failover = defineCommand({
       .option('confirm-off', {
         type: 'string',
         requiresArg: true,
-        describe: 'confirm without a question that this node is powered off',
+        describe: 'confirm without a prompt that this node is powered off',
       })
       .option('despite-power', {
         type: 'boolean',

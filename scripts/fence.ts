@@ -9,38 +9,41 @@ export const fence = defineCommand({
         choices: ['status', 'test', 'confirm', 'off', 'on'] as const,
         demandOption: true,
         describe:
-          'status and test only read; confirm: you have seen that the node is off; off and on switch its power',
+          'status and test only read; confirm records that you verified the node is off; off and on switch its power',
       })
       .positional('node', { type: 'string', describe: 'the node, or CLUSTER/NODE' })
       .option('yes', {
         type: 'string',
         requiresArg: true,
-        describe: 'off and on: the name of the node once more',
+        describe: 'with off or on: repeat the name of the node to confirm',
       })
       .option('with', {
         type: 'string',
         requiresArg: true,
-        describe: 'off and on: only this driver (pve, ssh, shelly …)',
+        describe: 'with off or on: use only this driver (pve, ssh, shelly …)',
       })
       .option('despite-power', {
         type: 'boolean',
         default: false,
-        describe: 'confirm: you have seen it, although its plug or BMC says on',
+        describe: 'with confirm: accept the confirmation although the plug or BMC reports on',
       })
       .option('force', {
         type: 'boolean',
         default: false,
-        describe: 'on: even if the node would get quorum alone with outdated configs',
+        describe: 'with on: proceed even if the node would get quorum alone with outdated configs',
       })
       .option('keep-power', {
         type: 'boolean',
         default: false,
-        describe: 'on: for repairs; do not cut the power again if a node of a pair would start old copies',
+        describe: 'with on, for repairs: keep the power on even if a node of a pair would start old copies',
       })
-      .example('$0 fence status', 'what every configured driver reads')
-      .example('$0 fence test pve1', 'would its fences work? Switches nothing')
+      .example('$0 fence status', 'show the power state that each fence device reports')
+      .example('$0 fence test pve1', 'test the fence devices of pve1 without switching them')
       .example('$0 fence confirm pve1', 'confirm that pve1 is off and will stay off')
-      .example('$0 fence off pve1 --dry-run', 'what would go down, and which drivers would be tried')
-      .example('$0 fence off pve1 --yes pve1', 'power it off, whatever runs on it'),
+      .example(
+        '$0 fence off pve1 --dry-run',
+        'show which guests would go down, and which drivers would be tried',
+      )
+      .example('$0 fence off pve1 --yes pve1', 'power off pve1, even if guests are running on it'),
   run: (args, invocation) => runFence(args, invocation),
 });

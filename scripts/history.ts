@@ -16,7 +16,7 @@ export const history = defineCommand({
         default: SHOWN,
         describe: 'show at most this many of the newest operations',
       })
-      .example('$0 history web', 'the last operations of a guest')
-      .example('$0 history --operation op-20261122T201647-a1b2c3', 'each step with its time and its result'),
+      .example('$0 history web', 'list the latest operations of a guest')
+      .example('$0 history --operation op-20261122T201647-a1b2c3', 'show each step with its time and result'),
   run: (args, invocation) => runHistory(args, invocation),
 });

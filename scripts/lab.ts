@@ -11,66 +11,63 @@ export const lab = defineCommand({
       .positional('name', {
         type: 'string',
         describe:
-          'a node, a guest, a storage (fill, drain, mount, unmount; nas@pve1: from one node), a volid (verify, spoil), `qdevice`',
+          'a node, a guest, `qdevice`, a storage (fill, drain, mount, unmount; nas@pve1 for one node), or a volid (verify, spoil)',
       })
       .option('nodes', {
         type: 'number',
         requiresArg: true,
-        describe: 'up: how many nodes, 2 to 8 [3; 2 with --standalone or --qdevice]',
+        describe: 'with up: the number of nodes, 2 to 8 [3; 2 with --standalone or --qdevice]',
       })
-      .option('standalone', { type: 'boolean', describe: 'up: the nodes are no cluster, each is alone' })
+      .option('standalone', { type: 'boolean', describe: 'with up: stand-alone nodes instead of a cluster' })
       .option('qdevice', {
         type: 'boolean',
-        describe: 'up: a third vote that is no node, for two nodes that are to go on when one dies',
+        describe: 'with up: add a QDevice, so that one of two nodes keeps quorum when the other fails',
       })
       .option('pbs', {
         type: 'boolean',
-        describe: 'up: the backups are on a Proxmox Backup Server, not on a NAS',
+        describe: 'with up: store backups on a Proxmox Backup Server instead of a NAS',
       })
       .option('speed', {
         type: 'number',
         default: 1,
         requiresArg: true,
-        describe: 'up: everything that takes time in the lab is so many times faster',
+        describe: 'with up: speed up the simulation by this factor',
       })
       .option('start-seconds', {
         type: 'number',
         requiresArg: true,
-        describe: 'up: how long a guest takes to start; 20 on a busy node [1.5]',
+        describe: 'with up: the seconds that a guest takes to start, such as 20 on a busy node [1.5]',
       })
       .option('background', {
         type: 'boolean',
         default: false,
-        describe: 'up: return when it runs; `lab down` ends it',
+        describe: 'with up: return once the lab is running; stop it with `lab down`',
       })
       .option('inventory', {
         type: 'string',
         requiresArg: true,
-        describe: `folder of the lab's inventory; up makes one where there is none [$PROXWARDEN_INVENTORY, else ${EXAMPLE}]`,
+        describe: `the lab's inventory directory; up creates the inventory if it is missing [$PROXWARDEN_INVENTORY, else ${EXAMPLE}]`,
       })
       .option('port-base', {
         type: 'number',
         requiresArg: true,
-        describe: 'up, for a new inventory: the lab listens on ports from this one on [18000]',
+        describe: 'with up, for a new inventory: the first port that the lab listens on [18000]',
       })
       .option('pve', {
         choices: [8, 9] as const,
         default: DEFAULT_PVE,
         requiresArg: true,
-        describe: 'up: the Proxmox VE that it speaks, 8.4 or 9.1',
+        describe: 'with up: the Proxmox VE version to simulate (8.4 or 9.1)',
       })
-      .example('$0 lab up --background', 'then type the export line that it shows')
-      .example('$0 lab up --nodes 2 --qdevice', 'what would your hardware do? Try it before you buy it')
-      .example('$0 lab kill pve1', 'power loss; revive brings the node back')
-      .example('$0 lab reboot pve1', 'by a person: its guests are shut down first; shutdown leaves it off')
-      .example('$0 lab cut pve2', 'network only: the node lives on, unseen; mend brings it back')
-      .example(
-        '$0 lab expect-one pve2',
-        'root types `pvecm expected 1` there: one of two nodes goes on alone',
-      )
-      .example('$0 lab hang pve2', 'its API accepts and never answers; mend ends it')
-      .example('$0 lab break web', "a guest's service hangs while it runs; mend ends it")
-      .example('$0 lab fill nas', 'a storage is full; drain ends it')
-      .example('$0 lab unmount nas@pve2', 'pve2 no longer reaches the storage; mount ends it'),
+      .example('$0 lab up --background', 'start the lab, then run the export line that it prints')
+      .example('$0 lab up --nodes 2 --qdevice', 'simulate two nodes and a QDevice')
+      .example('$0 lab kill pve1', 'cut the power of pve1; undo with revive')
+      .example('$0 lab reboot pve1', 'shut down its guests, then reboot pve1; shutdown leaves it off')
+      .example('$0 lab cut pve2', 'disconnect pve2 from the network while it keeps running; undo with mend')
+      .example('$0 lab expect-one pve2', 'run `pvecm expected 1` on pve2, so that it has quorum alone')
+      .example('$0 lab hang pve2', 'make its API accept connections but never respond; undo with mend')
+      .example('$0 lab break web', 'make the service of a running guest hang; undo with mend')
+      .example('$0 lab fill nas', 'fill a storage; undo with drain')
+      .example('$0 lab unmount nas@pve2', 'make the storage unreachable from pve2; undo with mount'),
   run: (args, invocation) => runLab(args, invocation, join(import.meta.dirname, '..')),
 });

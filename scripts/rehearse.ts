@@ -10,7 +10,7 @@ export const rehearseCommand = defineCommand({
         demandOption: true,
         describe: 'the node, or CLUSTER/NODE',
       })
-      .example('$0 rehearse pve1 --dry-run', 'what would be shut down, and what would happen')
+      .example('$0 rehearse pve1 --dry-run', 'show what would be shut down, and what would happen')
       .example('$0 rehearse pve1', 'run the test; be near the machine in case it does not boot'),
   run: (args, invocation) => runRehearse(args, invocation),
 });

@@ -9,15 +9,19 @@ export const uninstall = defineCommand({
       .option('cluster', {
         type: 'string',
         describe:
-          'instead, take away what `init` has made in this cluster: user, token, roles, pool, boot hold, start delay',
+          'remove what `init` created in this cluster instead (user, token, roles, pool, boot hold, start delay)',
       })
       .option('password-file', {
         type: 'string',
         requiresArg: true,
-        describe: "--cluster: root's password: a file of mode 0600, or - for stdin",
+        describe: "with --cluster: a file (mode 600) with root's password, or - for stdin",
       })
-      .option('yes', { type: 'boolean', default: false, describe: '--cluster: do not ask' })
-      .example('$0 uninstall', 'an operation under way goes on to its end')
-      .example('$0 uninstall --cluster home', 'the last step, when nothing of it is left there'),
+      .option('yes', {
+        type: 'boolean',
+        default: false,
+        describe: 'with --cluster: skip the confirmation prompt',
+      })
+      .example('$0 uninstall', 'remove the service; a running operation still finishes')
+      .example('$0 uninstall --cluster home', 'then remove the API user and token from the cluster'),
   run: (args, invocation) => runUninstall(args, invocation),
 });

@@ -1,5 +1,5 @@
-# What a pull request would change in what comes back when a node dies: a comment. Runs on your runner, which reaches the cluster,
-# with the workflow, the tool and the inventory of the default branch. Of the pull request it only reads the inventory.
+# Comments on a pull request with its effect on which guests would recover from a node failure. Runs on your runner, which
+# can reach the cluster. The workflow and ProxWarden come from the default branch; the pull request's inventory is only read.
 name: audit
 on:
   workflow_run:
@@ -17,12 +17,12 @@ concurrency:
 env:
   PROXWARDEN_INVENTORY: inventory
   PROXWARDEN_STATE: ${{ vars.PROXWARDEN_STATE || '/var/lib/proxwarden/state' }}
-  # Where the tool is: the repository itself, or in an inventory's own repository node_modules/proxwarden
+  # Path of ProxWarden: "." in its own repository, node_modules/proxwarden in a separate inventory repository
   TOOL: .
 
 jobs:
   audit:
-    # GitHub names no pull request here when it comes from a fork.
+    # For a pull request from a fork, GitHub leaves this list empty.
     if: vars.PROXWARDEN == 'on' && github.event.workflow_run.conclusion == 'success' && github.event.workflow_run.pull_requests[0]
     runs-on: [self-hosted, proxwarden]
     timeout-minutes: 10

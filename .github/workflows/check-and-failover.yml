@@ -1,6 +1,7 @@
-# What cron would run. GitHub calls it every five minutes at best, so the inventory has to say `interval: 8m`: a gap of more
-# than three intervals breaks a count. A machine's own cron or systemd (`proxwarden install`) is better at it. The token is a file on the runner (api.token: file:…), so there is no secret in GitHub.
-# Nothing runs until the repository's variable PROXWARDEN is "on".
+# Runs check-and-failover on a schedule. GitHub starts it every five minutes at best, so failures are detected late; prefer
+# `proxwarden install` (systemd or cron). ProxWarden measures the time between runs, so `interval` needs no change.
+# The token is a file on the runner (api.token: file:…), so no secret is stored in GitHub.
+# Nothing runs until the repository variable PROXWARDEN is set to "on".
 name: check-and-failover
 on:
   schedule:
@@ -10,16 +11,16 @@ on:
 permissions:
   contents: read
 
-# Its own: a run that waits is replaced by a newer one of its kind, and never replaces a failover that waits.
+# A separate group, so that a newer run replaces only a queued run of this workflow, never a queued failover.
 concurrency:
   group: check-and-failover
   cancel-in-progress: false
 
 env:
   PROXWARDEN_INVENTORY: inventory
-  # Outside of the work tree, on a disk that outlives the job. If it is lost nevertheless, the cluster still knows where everything is.
+  # Must be outside the work tree, on a persistent disk. If it is lost, guest locations are recovered from the cluster.
   PROXWARDEN_STATE: ${{ vars.PROXWARDEN_STATE || '/var/lib/proxwarden/state' }}
-  # Where the tool is: the repository itself, or in an inventory's own repository node_modules/proxwarden
+  # Path of ProxWarden: "." in its own repository, node_modules/proxwarden in a separate inventory repository
   TOOL: .
 
 jobs:

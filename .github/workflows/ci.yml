@@ -1,4 +1,4 @@
-# The same as .ci/run, on every Node that is supported.
+# Runs .ci/run on every supported Node version.
 name: ci
 on:
   push:

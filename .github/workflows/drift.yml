@@ -1,4 +1,4 @@
-# Where containers live after a failover, brought back into the inventory: a pull request, or an issue where jobs may open none.
+# Records in the inventory where guests run after a failover. Opens a pull request, or an issue if jobs may not open one.
 name: drift
 on:
   schedule:
@@ -9,7 +9,7 @@ on:
   workflow_dispatch:
 
 permissions:
-  contents: write # its branch
+  contents: write # to push the branch
   pull-requests: write
   issues: write
 
@@ -19,9 +19,9 @@ concurrency:
 
 env:
   PROXWARDEN_INVENTORY: inventory
-  # Outside of the work tree, on a disk that outlives the job. If it is lost nevertheless, the cluster still knows where everything is.
+  # Must be outside the work tree, on a persistent disk. If it is lost, guest locations are recovered from the cluster.
   PROXWARDEN_STATE: ${{ vars.PROXWARDEN_STATE || '/var/lib/proxwarden/state' }}
-  # Where the tool is: the repository itself, or in an inventory's own repository node_modules/proxwarden
+  # Path of ProxWarden: "." in its own repository, node_modules/proxwarden in a separate inventory repository
   TOOL: .
 
 jobs:

@@ -1,50 +1,50 @@
-# A failover by hand. The first dispatch, without `plan`, shows what would be done and the id of that plan. The second, with
-# the id and the container's name typed once more, executes exactly that, or refuses because the world has changed.
+# Manual failover in two runs. The first, without `plan`, shows the plan and its ID. The second, with that ID and the
+# guest's name as confirmation, executes exactly that plan, or refuses if the cluster has changed.
 name: failover
 run-name: failover of ${{ inputs.container }} (${{ inputs.plan && 'execute' || 'plan' }})
 on:
   workflow_dispatch:
     inputs:
       container:
-        description: its name in the inventory
+        description: Name of the guest in the inventory
         required: true
         type: string
       mode:
-        description: 'planned: it is alive, nothing is lost; emergency: from its last backup; plan: show both'
+        description: 'planned: move a running guest without data loss; emergency: restore its last backup; plan: only show both'
         required: true
         type: choice
         options: [plan, planned, emergency]
       target:
-        description: node (or CLUSTER/NODE); empty, the inventory's order
+        description: Target NODE or CLUSTER/NODE; leave empty to use the order in the inventory
         type: string
       backup:
-        description: 'emergency: use this volid'
+        description: Backup to restore (volid), for emergency mode
         type: string
       accept-data-loss:
-        description: 'the age of that backup that is acceptable, for example 26h'
+        description: Maximum age of that backup, for example 26h
         type: string
       reason:
-        description: why
+        description: Reason for the failover
         required: true
         type: string
       plan:
-        description: the id that the first dispatch has shown; empty, to show it
+        description: Plan ID from the first run; leave empty to show the plan
         type: string
       confirm:
-        description: to execute it, type the guest's name
+        description: To execute the plan, repeat the guest's name
         type: string
 
 permissions:
   contents: read
 
-# No concurrency group, on purpose: of several that wait in one, all but the newest are cancelled. ProxWarden's own locks
-# see to it that no container is moved twice.
+# No concurrency group, because GitHub cancels all queued runs of a group except the newest. ProxWarden's own locks
+# ensure that no guest is moved twice.
 
 env:
   PROXWARDEN_INVENTORY: inventory
-  # Outside of the work tree, on a disk that outlives the job. If it is lost nevertheless, the cluster still knows where everything is.
+  # Must be outside the work tree, on a persistent disk. If it is lost, guest locations are recovered from the cluster.
   PROXWARDEN_STATE: ${{ vars.PROXWARDEN_STATE || '/var/lib/proxwarden/state' }}
-  # Where the tool is: the repository itself, or in an inventory's own repository node_modules/proxwarden
+  # Path of ProxWarden: "." in its own repository, node_modules/proxwarden in a separate inventory repository
   TOOL: .
 
 jobs:

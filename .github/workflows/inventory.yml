@@ -1,5 +1,5 @@
-# What a pull request does to the protection of the containers, in words: a comment, and the job's summary. Runs on GitHub's
-# machines, with the tool as it was before the pull request, and runs nothing of it. Needs no secret.
+# Summarizes how a pull request changes the protection of guests, in a comment and in the job summary. Runs on GitHub's
+# runners, with ProxWarden from the base branch. Executes nothing from the pull request, and needs no secret.
 name: inventory
 on:
   pull_request:
@@ -7,7 +7,7 @@ on:
 
 permissions:
   contents: read
-  pull-requests: write # for the comment; a fork's job gets a token that may only read
+  pull-requests: write # for the comment; jobs for forks get a read-only token
 
 concurrency:
   group: inventory-${{ github.event.pull_request.number }}
@@ -15,7 +15,7 @@ concurrency:
 
 env:
   INVENTORY: inventory
-  # Where the tool is: the repository itself, or in an inventory's own repository node_modules/proxwarden
+  # Path of ProxWarden: "." in its own repository, node_modules/proxwarden in a separate inventory repository
   TOOL: .
 
 jobs:
@@ -26,7 +26,7 @@ jobs:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           path: after
-          fetch-depth: 2 # what it is merged into, too
+          fetch-depth: 2 # include the base commit
           persist-credentials: false
       - run: git -C after worktree add --detach "$GITHUB_WORKSPACE/before" 'HEAD^1'
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0

@@ -23,7 +23,7 @@ jobs:
         with:
           node-version: 22
       - run: npm ci --no-audit --no-fund
-      # Images for the Raspberry Pi, too: its programs run here in an emulator.
+      # The arm64 image (Raspberry Pi) is built and tested in an emulator.
       - run: sudo apt-get update -qq && sudo apt-get install -y -qq qemu-user-static
       - run: node scripts/dev/run.mjs scripts/package/release.ts
         env:

@@ -1,22 +1,22 @@
 #!/usr/bin/env bash
-# A failover by hand, in two dispatches: without PLAN it shows what would be done and the id of that plan; with PLAN, and the
-# container's name typed once more, it executes exactly that or refuses.
+# Manual failover in two workflow runs. Without PLAN, shows the plan and its ID. With PLAN and the guest's name as
+# confirmation, executes exactly that plan or refuses.
 set -euo pipefail
 . "$(dirname "$0")/lib.sh"
 state_outside
-[[ $CONTAINER =~ ^[A-Za-z0-9][A-Za-z0-9._-]*$ ]] || refuse 'that is not the name of a guest'
-[[ $MODE =~ ^(plan|planned|emergency)$ ]] || refuse 'the mode is plan, planned or emergency'
+[[ $CONTAINER =~ ^[A-Za-z0-9][A-Za-z0-9._-]*$ ]] || refuse 'invalid guest name'
+[[ $MODE =~ ^(plan|planned|emergency)$ ]] || refuse 'the mode must be plan, planned or emergency'
 {
   echo "### Failover of $CONTAINER"
-  printf 'asked for by %s\nreason: %s\n' "$GITHUB_ACTOR" "$REASON" | block
+  printf 'requested by %s\nreason: %s\n' "$GITHUB_ACTOR" "$REASON" | block
 } | summary
 
 if [ -n "$PLAN" ]; then
-  [ "$MODE" != plan ] || refuse 'mode "plan" only shows: to execute one, dispatch with the mode that it was made for'
-  [[ $PLAN =~ ^[0-9a-f]+$ ]] || refuse 'that is not the id of a plan'
-  [ "$CONFIRM" = "$CONTAINER" ] || refuse "nothing was done: to confirm, type the guest's name ($CONTAINER)"
+  [ "$MODE" != plan ] || refuse 'mode "plan" only shows plans; to execute one, run the workflow with the mode of that plan'
+  [[ $PLAN =~ ^[0-9a-f]+$ ]] || refuse 'invalid plan ID'
+  [ "$CONFIRM" = "$CONTAINER" ] || refuse "nothing was done; enter the guest's name ($CONTAINER) in the confirm field"
   flags=("--plan=$PLAN")
-  # "Nothing is lost" must not execute the plan of an emergency.
+  # Mode planned promises no data loss, so it must not execute an emergency plan.
   [ "$MODE" != planned ] || flags+=(--planned)
   said=$(mktemp)
   code=0
@@ -31,7 +31,7 @@ flags=()
 emergency=()
 [ -z "$BACKUP" ] || emergency+=("--backup=$BACKUP")
 [ -z "$ACCEPT_DATA_LOSS" ] || emergency+=("--accept-data-loss=$ACCEPT_DATA_LOSS")
-[ "$MODE" != planned ] || [ ${#emergency[@]} = 0 ] || refuse 'a planned move uses a new backup: leave backup and accept-data-loss empty'
+[ "$MODE" != planned ] || [ ${#emergency[@]} = 0 ] || refuse 'a planned move uses a new backup; leave backup and accept-data-loss empty'
 case $MODE in plan) modes=(planned emergency) ;; *) modes=("$MODE") ;; esac
 made=0
 code=0
@@ -48,14 +48,14 @@ for mode in "${modes[@]}"; do
   } | summary
   if [ "$one" = 3 ]; then
     # A dry run that made a plan exits with 3.
-    json=$(plain failover "$CONTAINER" "${flags[@]}" "${more[@]}" --json) || [ $? = 3 ] || refuse 'no plan was made'
+    json=$(plain failover "$CONTAINER" "${flags[@]}" "${more[@]}" --json) || [ $? = 3 ] || refuse 'no plan was created'
     id=$(node -p 'JSON.parse(require("node:fs").readFileSync(0, "utf8")).plan ?? ""' <<<"$json")
-    [ -n "$id" ] || refuse 'no plan was made'
+    [ -n "$id" ] || refuse 'no plan was created'
     # The id is a digest of the actions. Offer only the plan that the summary shows.
-    [[ $said == *"$id"* ]] || refuse 'the cluster changed while the plan was made: dispatch again'
+    [[ $said == *"$id"* ]] || refuse 'the cluster changed while the plan was being created; run the workflow again'
     made=$((made + 1))
     echo "$mode=$id" >>"$GITHUB_OUTPUT"
-    printf 'To execute exactly this within 30 minutes: dispatch again with mode `%s`, plan `%s`, confirm `%s`.\n\n' "$mode" "$id" "$CONTAINER" | summary
+    printf 'To execute this plan, run the workflow again within 30 minutes with mode `%s`, plan `%s`, confirm `%s`.\n\n' "$mode" "$id" "$CONTAINER" | summary
   else
     code=$one
   fi

@@ -1,23 +1,23 @@
-// What the scripts of the workflows ask of GitHub, with the job's own token:
-//   comment MARKER FILE        one comment on the pull request of the event, made or brought up to date
-//   pull-request BRANCH FILE   one open pull request of that branch; an issue where the repository lets no job open any
-//   issue MARKER FILE          one open issue
-//   settle BRANCH              closes them
+// GitHub API calls for the workflow scripts, using the job's own token:
+//   comment MARKER FILE        create or update one comment on the event's pull request
+//   pull-request BRANCH FILE   create or update the branch's pull request, or an issue if jobs may not open one
+//   issue MARKER FILE          create or update one open issue
+//   settle BRANCH              close the pull request and the issue
 import { readFileSync } from 'node:fs';
 
 const { GITHUB_API_URL, GITHUB_REPOSITORY = '', GITHUB_TOKEN, GITHUB_EVENT_PATH = '' } = process.env;
-const TITLE = 'Containers live elsewhere than the inventory says';
+const TITLE = 'Guests are not on their home nodes';
 const [, , what = '', key = '', file] = process.argv;
 const [owner = ''] = GITHUB_REPOSITORY.split('/');
 const body = file === undefined ? '' : `<!-- ${key} -->\n${readFileSync(file, 'utf8')}`.slice(0, 65_000);
 
 /**
- * A comment, an issue or a pull request, as far as it is looked at.
+ * The fields of a comment, issue or pull request that this script reads.
  * @typedef {{ id: number, number: number, body?: string, user?: { type: string }, pull_request?: unknown }} Thing
  */
 
 /**
- * A request to the repository's part of the API. Ends the process when GitHub refuses, unless the status is expected.
+ * Sends a request to the repository's API. Exits the process on an error status, unless that status is expected.
  * @param {string} method
  * @param {string} path
  * @param {object} [json]
@@ -37,12 +37,12 @@ async function ask(method, path, json, expected = []) {
   });
   if (answer.ok) return answer.json();
   if (expected.includes(answer.status)) return null;
-  console.error(`GitHub answers ${answer.status} to ${method} ${path}`);
+  console.error(`GitHub returned status ${answer.status} for ${method} ${path}`);
   process.exit(1);
 }
 
 /**
- * The first of a list that is asked for page by page.
+ * The first matching item of a paginated list.
  * @param {string} path
  * @param {(one: Thing) => boolean} fits
  * @returns {Promise<Thing | undefined>}
@@ -66,10 +66,10 @@ const openIssue = () => find('/issues?state=open', (one) => one.pull_request ===
 
 async function comment() {
   const { pull_request, workflow_run, repository } = JSON.parse(readFileSync(GITHUB_EVENT_PATH, 'utf8'));
-  // After another workflow GitHub names only pull requests of the repository itself.
+  // A workflow_run event lists only pull requests from the repository itself.
   const pull = pull_request ?? workflow_run.pull_requests[0];
   if (pull_request !== undefined && pull.head.repo?.full_name !== repository.full_name) {
-    console.log('a pull request of a fork: its job may not comment; the job summary has it all');
+    console.log('cannot comment on a pull request from a fork; see the job summary');
     return;
   }
   const there = await find(`/issues/${pull.number}/comments`, ours);
@@ -92,7 +92,7 @@ async function pullRequest() {
   const { default_branch: base } = await ask('GET', '');
   // 403, 422: "GitHub Actions is not permitted to create or approve pull requests", a setting of the repository.
   if ((await ask('POST', '/pulls', { title: TITLE, body, base, head: key }, [403, 422])) !== null) return;
-  console.log('the repository lets no job open pull requests: an issue instead');
+  console.log('the repository does not allow jobs to open pull requests; opening an issue instead');
   await issue();
 }
 
@@ -104,5 +104,5 @@ async function settle() {
 /** @type {Record<string, () => Promise<void>>} */
 const verbs = { comment, issue, 'pull-request': pullRequest, settle };
 const verb = verbs[what];
-if (verb === undefined) throw new Error(`${what} is none of ${Object.keys(verbs).join(', ')}`);
+if (verb === undefined) throw new Error(`${what} is not one of ${Object.keys(verbs).join(', ')}`);
 await verb();

@@ -1,23 +1,23 @@
-# What the scripts of the workflows have in common. Beside dist/, wherever that is: in a checkout, or in node_modules.
+# Shared functions of the workflow scripts. dist/ is found relative to this file, in a checkout or in node_modules.
 ci=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 
-# In a job it groups its lines, annotates the run, and lets nothing of a stranger's be an order to the runner.
+# In a job, ProxWarden groups its output, annotates the run, and keeps untrusted text from becoming workflow commands.
 proxwarden() { node "$ci/../../dist/proxwarden.js" "$@"; }
 
-# The same without groups and annotations, to be shown elsewhere.
+# The same without groups and annotations, for output that is shown elsewhere.
 plain() { GITHUB_ACTIONS='' proxwarden "$@"; }
 
-# Appends what it reads to the job's summary.
+# Appends stdin to the job summary.
 summary() { cat >>"$GITHUB_STEP_SUMMARY"; }
 
-# As a block that nothing in it can end.
+# Wraps stdin in a code block that its content cannot close.
 block() {
   printf '```text\n'
   tr '`' "'"
   printf '```\n'
 }
 
-# Runs a command. Nothing that it prints is an order to the runner: names and errors may be strangers'.
+# Runs a command with workflow commands disabled, because names and errors in its output may be untrusted.
 guarded() {
   local token code=0
   token=$(od -An -N16 -tx1 /dev/urandom | tr -d ' \n')
@@ -33,9 +33,9 @@ refuse() {
   exit 2
 }
 
-# The next checkout would clean it away, and with it counts and brakes.
+# Refuses a state directory in the work tree: the next checkout would delete it, with the failure counts and pauses.
 state_outside() {
   case "$(realpath -m "${PROXWARDEN_STATE:?is not set}")/" in
-  "$(realpath -m "$GITHUB_WORKSPACE")"/*) refuse "the state $PROXWARDEN_STATE is in the work tree, which every checkout cleans: name a folder outside" ;;
+  "$(realpath -m "$GITHUB_WORKSPACE")"/*) refuse "the state directory $PROXWARDEN_STATE is in the work tree, which every checkout cleans; set PROXWARDEN_STATE to a directory outside it" ;;
   esac
 }

@@ -9,12 +9,12 @@ import { licencesOf } from './licences.mjs';
 import { undici } from './undici/plugin.mjs';
 import { yargs } from './yargs/plugin.mjs';
 
-/** In its place comes the digest of all chunks: what one build keeps for its next run is no other's (cache.ts). */
+/** Replaced by the digest of all chunks, so that one build never uses the cache of another (cache.ts). */
 const BUILD_PLACE = 'build'.padEnd(64, '-');
 
 /**
- * Files of dist/ that hold many chunks: those of these modules and of all that they import, unless a file before it has them.
- * A quiet run needs them all. To read and compile its chunks one by one would take a tenth of it.
+ * Files in dist/ that combine many chunks: those of these modules and their imports, unless an earlier file has them.
+ * A quiet run needs them all, and would spend a tenth of its time reading and compiling them one by one.
  */
 const TOGETHER = {
   'start.js': ['scripts/proxwarden.ts'],
@@ -34,9 +34,9 @@ const TOGETHER = {
 const MODULES = readdirSync('lib', { recursive: true, encoding: 'utf8' })
   .filter((path) => path.endsWith('.ts'))
   .map((path) => `lib/${path}`);
-/** They make schemas when they run. They lie in schemas.js, so that `--version` need not compile them. */
+/** These modules build schemas when they run. They go into schemas.js, so that `--version` need not compile them. */
 const SCHEMAS = MODULES.filter((path) => /^(export )?const \w+ = z\b/m.test(readFileSync(path, 'utf8')));
-/** Each has a chunk of its own, so that a run makes only the schemas by which it checks something. */
+/** Each gets a separate chunk, so that a run builds only the schemas that it uses. */
 const ALONE = MODULES.filter((path) => SCHEMAS.includes(path) || path.startsWith('lib/model/'));
 
 const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
@@ -55,8 +55,8 @@ const { metafile, outputFiles } = await build({
   platform: 'node',
   format: 'esm',
   target: 'node20',
-  // Without comments, most of which are of packages: a chunk whose letters are all ASCII is read in a third of the time. The
-  // second pass below lays the code out again, for whoever reads a stack trace.
+  // Strip comments, most of which come from packages: an ASCII-only chunk is read in a third of the time. The second
+  // pass below formats the code again, to keep stack traces readable.
   minifyWhitespace: true,
   legalComments: 'external',
   sourcemap: false,
@@ -99,7 +99,7 @@ const id = digest.digest('hex');
 const texts = new Map();
 for (const { name, code } of chunks) {
   const file = files[`./${name}`] ?? name;
-  // Strict, as the modules are that it was made of: a write to what is frozen must not pass in silence.
+  // Strict mode, as in the source modules: a write to a frozen object must throw.
   const made = `"./${name}": function (exports, require, module, __filename, __dirname, later) {"use strict";\n${code}}`;
   texts.set(file, `${texts.get(file) ?? ''}${made},\n`);
 }
@@ -113,15 +113,16 @@ const loader = await transform(readFileSync('scripts/dev/loader.ts', 'utf8'), {
   define: { FILES: JSON.stringify(files) },
 });
 writeFileSync('dist/proxwarden.js', `#!/usr/bin/env node\n${loader.code}`, { mode: 0o755 });
-// It goes along: the caches fit only the Node that made them, so a package makes its own where it is installed.
+// Shipped with the build: caches are valid only for the Node that created them, so each installation creates its own.
 copyFileSync('scripts/dev/code-cache.mjs', 'dist/code-cache.mjs');
 const warmed = spawnSync(process.execPath, ['dist/code-cache.mjs'], { stdio: 'inherit' });
-// Nothing is wrong without them, so an installation does not fail for it; that they are there is a test (dev/loader).
-if (warmed.status !== 0) console.error('no code cache was made: each command starts a little slower');
+// The caches are optional, so a failure must not break an installation. A test (dev/loader) checks that they exist.
+if (warmed.status !== 0)
+  console.error('could not create the code cache; commands will start slightly slower');
 
 /**
- * What a chunk imports runs when the chunk first uses it (loader.ts): a quiet run needs no failover, no YAML and no doctor, and V8
- * then need not even read them from its cache.
+ * Makes a chunk's imports lazy (loader.ts). A quiet run needs no failover, YAML or doctor code, so V8 need not even
+ * read that code from its cache.
  * @param {string} code
  */
 function later(code) {
@@ -137,7 +138,7 @@ function later(code) {
 }
 
 /**
- * The names of all outputs that a run may load: esbuild also makes one of each entry point that is only to have a chunk of its own.
+ * The names of all outputs that a run may load. esbuild also emits one for each entry point that only forces a chunk.
  * @param {import('esbuild').Metafile} built
  * @param {string[]} entries
  */
@@ -151,7 +152,7 @@ function reachedFrom({ outputs }, entries) {
 }
 
 /**
- * The file of each chunk that shares one.
+ * Maps each chunk that shares a file to that file.
  * @param {import('esbuild').Metafile} built
  */
 function filesOf({ outputs }) {

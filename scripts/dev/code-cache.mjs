@@ -1,5 +1,5 @@
-// Writes V8's code cache of each chunk beside it (loader.ts), of what some runs have compiled: against the simulated cluster,
-// in a folder of its own. It lies beside the chunks (build.mjs):
+// Runs a few commands against the simulated cluster in a temporary directory, then writes V8's code cache next to each
+// chunk (loader.ts). build.mjs copies this script into dist/:
 //   node dist/code-cache.mjs
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -15,7 +15,7 @@ const folder = mkdtempSync(join(tmpdir(), 'proxwarden-build-'));
 /** @type {Set<string>} */
 const written = new Set();
 
-/** Writes the caches of all scripts that have none yet, with the functions that have run until now. */
+/** Writes the missing caches, which contain the functions that have run so far. */
 function write() {
   for (const [file, { script, source }] of scripts) {
     if (written.has(file)) continue;
@@ -25,19 +25,19 @@ function write() {
   }
 }
 
-// Otherwise V8 forgets what has run only once.
+// Otherwise V8 discards the code of functions that ran only once.
 v8.setFlagsFromString('--no-flush-bytecode');
 const { setFlagsFromString } = v8;
-// A run changes flags when all is loaded, and V8 refuses a cache that was made under other flags.
+// A run changes V8 flags after loading, and V8 rejects a cache that was created with other flags.
 v8.setFlagsFromString = () => undefined;
 try {
   const { stage, warm } = load('./warm.js');
   const flags = await stage(folder);
   const run = async (/** @type {string[]} */ ...words) => {
     const code = await warm(words);
-    if (code !== 0) throw new Error(`${words.join(' ')} has ended with ${code}`);
+    if (code !== 0) throw new Error(`${words.join(' ')} exited with ${code}`);
   };
-  // The first run does what no later one does, so it is left out of the cache.
+  // The first run executes one-time code, so it is left out of the cache.
   await promisify(execFile)(process.execPath, [join(dist, 'proxwarden.js'), 'check-and-failover', ...flags]);
   await run('--version');
   await run('check-and-failover', ...flags);
@@ -45,12 +45,12 @@ try {
   setFlagsFromString('--flush-bytecode');
   write();
   for (const command of ['check', 'decide', 'status']) await run(command, ...flags);
-  // What none of them has loaded: main.js, which would end this process, and the rarer commands.
+  // The chunks that no run has loaded: main.js, which would exit this process, and the rarer commands.
   for (const name of readdirSync(dist))
     if (name.endsWith('.js') && name !== 'proxwarden.js' && !scripts.has(join(dist, name))) compile(name);
   write();
 } finally {
   rmSync(folder, { recursive: true, force: true });
 }
-// Nobody waits for what is still under way.
+// Exit without waiting for pending work.
 process.exit();

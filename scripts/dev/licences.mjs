@@ -1,15 +1,14 @@
-// The licences of everything whose code is in the bundle: most of them allow its use only with their text beside it.
+// Collects the licenses of all bundled packages. Most of them require their text to be shipped with the code.
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** `node_modules/@scope/name/` of a file in it, also when that lies in another package. */
+/** The `node_modules/@scope/name/` prefix of a file, also for a nested package. */
 const PACKAGE = /^(.*node_modules\/(?:@[^/]+\/)?[^/]+)\//;
 const TEXT = /^(licen[cs]e|copying|notice)\b/i;
 
 /**
- * One text with the name, version and licence of each package that esbuild has taken code of, and the `notices` that stood
- * in the code itself: packages have taken code of others. Throws for one that comes
- * without: it may not be shipped before somebody has looked.
+ * Returns the name, version and license of each bundled package, followed by the `notices` found in the code itself,
+ * because packages embed third-party code. Throws if a package has no license file: it needs a manual review first.
  * @param {import('esbuild').Metafile} metafile
  * @param {readonly import('esbuild').OutputFile[]} notices
  */
@@ -26,11 +25,11 @@ export function licencesOf({ outputs }, notices) {
       const { name, version, license } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
       const texts = readdirSync(folder).filter((file) => TEXT.test(file));
       if (texts.length === 0)
-        throw new Error(`${name} ${version} (${license}) comes without its licence: look at ${folder}`);
+        throw new Error(`${name} ${version} (${license}) has no license file; check ${folder}`);
       const said = texts.map((file) => readFileSync(join(folder, file), 'utf8').trim()).join('\n\n');
       return `${name} ${version} (${license})\n\n${said}\n`;
     });
   const inside = [...new Set(notices.map(({ text }) => text.trim()))];
-  if (inside.length > 0) parts.push(`Notices in their code\n\n${inside.join('\n\n')}\n`);
-  return `ProxWarden contains code of these packages, under these licences.\n\n${parts.join(`\n${'-'.repeat(80)}\n\n`)}`;
+  if (inside.length > 0) parts.push(`Notices in the bundled code\n\n${inside.join('\n\n')}\n`);
+  return `ProxWarden contains code from the following packages, under these licenses.\n\n${parts.join(`\n${'-'.repeat(80)}\n\n`)}`;
 }

@@ -1,4 +1,4 @@
-// Runs a script that is written in TypeScript, which Node 20 can't by itself. From the project's folder:
+// Runs a TypeScript script, which Node 20 cannot do natively. From the project directory:
 //   node scripts/dev/run.mjs scripts/dev/test.ts WORDS…
 import { build } from 'esbuild';
 import { rmSync } from 'node:fs';

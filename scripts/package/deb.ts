@@ -9,14 +9,13 @@ import { $ } from '../dev/sh.ts';
 
 const [, , out = '.'] = process.argv;
 const MAINTAINER = 'The ProxWarden developers <proxwarden@users.noreply.github.com>';
-const COPYRIGHT =
-  'The packages whose code is in it have licences of their own: THIRD-PARTY-LICENSES.txt beside this file.';
+const COPYRIGHT = 'Bundled packages have their own licenses. See THIRD-PARTY-LICENSES.txt in this directory.';
 
 function changelog(version: string, epoch: string): string {
   const date = new Date(Number(epoch) * 1000).toUTCString().replace('GMT', '+0000');
   return `proxwarden (${version}) stable; urgency=medium
 
-  * What is new stands beside the release on GitHub.
+  * See the release notes on GitHub.
 
  -- ${MAINTAINER}  ${date}
 `;
@@ -26,12 +25,12 @@ function manual(version: string, help: string): string {
   const text = help.replaceAll('\\', '\\e').replaceAll('-', '\\-').replaceAll(/^[.']/gm, '\\&$&');
   return `.TH PROXWARDEN 1 "" "proxwarden ${version}"
 .SH NAME
-proxwarden \\- bring Proxmox VE guests back from a dead node
+proxwarden \\- automatic failover of Proxmox VE guests by backup and restore
 .SH DESCRIPTION
 .nf
 ${text}.fi
 .SH SEE ALSO
-/usr/share/doc/proxwarden/README.md
+/usr/share/doc/proxwarden/README.md, and the manual in /usr/share/doc/proxwarden/docs/
 `;
 }
 
@@ -47,12 +46,12 @@ Suggests: fping, openssh-client, fence-agents
 Section: admin
 Priority: optional
 Description: safe automatic failover of Proxmox VE guests
- When a node of Proxmox VE dies, its containers and virtual machines on plain
- local disks come back on another node, from their newest backup. Never two
- copies at once: the old one is proven off before the new one starts.
+ When a Proxmox VE node fails, ProxWarden restores its containers and virtual
+ machines on another node from their newest backups. The guests can use local
+ disks. To prevent split-brain, the original is proven off before a copy starts.
  .
- It runs on a small machine beside the cluster. Nothing runs by itself until
- you type: proxwarden install
+ ProxWarden runs on a small host outside the cluster. Nothing runs automatically
+ until you run "proxwarden init" or "proxwarden install".
 `;
 }
 

@@ -1,7 +1,7 @@
 #!/bin/sh
-# The timer of a machine that has none, such as a container: a run each minute, beside one that may still be moving a
-# container. SIGTERM reaches them all, and the next start goes on from their journals. Flags are those of check-and-failover.
-# Each looks as often within its minute as the inventory's `interval` says.
+# A timer for hosts without one, such as containers. Starts a run every minute, even if an earlier one is still moving a
+# guest. SIGTERM reaches all runs, and the next start resumes from their journals. Flags are passed to check-and-failover.
+# Within its minute, each run polls at the inventory's `interval`.
 trap 'trap "" TERM; kill -TERM 0; wait; exit 0' TERM INT
 while :; do
   proxwarden check-and-failover --for 55s "$@" &

@@ -1,14 +1,14 @@
-// Puts as much of undici into the bundle as ProxWarden uses: all of it would cost each run more than a bare start of Node.
+// Bundles only the parts of undici that ProxWarden uses. Loading all of it takes longer than starting Node itself.
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 
-/** In the place of the client for HTTP/2, which loads Node's, and all that fetch is made of. */
-const NO_HTTP2 = `module.exports = () => { throw new Error('bug: nobody has asked for HTTP/2'); };\n`;
+/** Replaces the HTTP/2 client, which loads Node's http2 module and all of fetch. */
+const NO_HTTP2 = `module.exports = () => { throw new Error('bug: HTTP/2 is not bundled'); };\n`;
 
 /**
- * V8 compiles WebAssembly a second time, and thoroughly, when it has run for a moment. Of the parser of answers that took
- * a fifth of a quiet run's processor time, and made no run shorter. A flag makes V8 refuse the code cache of what
- * is loaded later, so it is set when undici loads the parser: with the first connection, when hardly anything is left to load.
+ * V8 recompiles WebAssembly with full optimization once it has run for a moment. For the HTTP parser, that took a fifth
+ * of a quiet run's CPU time, and made no run faster. Setting a flag makes V8 reject the code cache of anything loaded
+ * later, so it is set when undici loads the parser: at the first connection, when almost everything is loaded.
  */
 const COMPILE_ONCE = `require('node:v8').setFlagsFromString('--wasm-tiering-budget=2000000000');\n`;
 

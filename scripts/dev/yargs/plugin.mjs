@@ -1,4 +1,4 @@
-// yargs lays out the help text of each command that has run, for callers that ask for it then. That took a hundredth of a quiet run.
+// yargs formats the help text after every command, in case a caller asks for it. That took 1% of a quiet run.
 import { readFileSync } from 'node:fs';
 
 const UNASKED = 'yargs.getInternalMethods().getUsageInstance().cacheHelpMessage();';
