@@ -34,8 +34,12 @@ export function suspensionGates(guestCase: GuestCase): {
 /** With `mode: observe` ProxWarden never acts, even on request: such an entry need not name a restore target. */
 export function modeGate({ name, mode }: ProtectedGuest): Gate {
   return mode === 'protect'
-    ? pass('mode', 'the inventory says protect')
-    : fail('mode', `the inventory says mode: ${mode}, which never acts`, `set mode: protect for ${name}`);
+    ? pass('mode', 'the inventory sets mode: protect')
+    : fail(
+        'mode',
+        `the inventory sets mode: ${mode}, which allows no action`,
+        `set mode: protect for ${name}`,
+      );
 }
 
 /** All gates for automatic actions. */
@@ -57,14 +61,14 @@ export function allAutomaticGates(guestCase: GuestCase): Gate[] {
  */
 export function graceGate({ guest, copies, record, observation, now }: GuestCase): Gate | null {
   const { current } = copies;
-  const what = current === null ? 'it' : guestLabel(current);
+  const what = current === null ? 'the guest' : guestLabel(current);
   const flip = `wait, or run \`proxwarden failover ${guest.name}\``;
   if (hasJustStarted(observation, current)) return waitGate('grace', `${what} has just been started`, flip);
   const startMs = record.streak?.kind === 'failing' ? startGraceLeftMs(guest, record, now) : 0;
   if (startMs > 0)
     return waitGate(
       'grace',
-      `${what} has been started, and its service gets another ${formatDuration(Math.ceil(startMs / 1000) * 1000)} to answer (${usualStartMs(record) === null ? 'rebootGrace' : 'as earlier starts took'})`,
+      `${what} has been started, and its service has ${formatDuration(Math.ceil(startMs / 1000) * 1000)} left to respond (${usualStartMs(record) === null ? 'rebootGrace' : 'based on earlier starts'})`,
       flip,
     );
   const leftMs = graceLeftMs(guest, record.streak, now);
@@ -72,9 +76,9 @@ export function graceGate({ guest, copies, record, observation, now }: GuestCase
   const isSilent = record.streak?.kind === 'silent';
   const view = current === null ? undefined : observation.clusters[current.cluster];
   if (isSilent && view !== undefined && freshOffReading(view, current?.node ?? '', now) !== null) return null;
-  const [who, key] = isSilent ? [current?.node ?? 'its node', 'nodeGrace'] : ['it', 'serviceGrace'];
+  const [who, key] = isSilent ? [current?.node ?? 'its node', 'nodeGrace'] : ['the service', 'serviceGrace'];
   const left = formatDuration(Math.ceil(leftMs / 1000) * 1000);
-  return waitGate('grace', `${who} gets another ${left} to come back by itself (${key})`, flip);
+  return waitGate('grace', `${who} has ${left} left to recover (${key})`, flip);
 }
 
 /** The gate for unreachable clusters that may contain a newer copy. Even a start in place would then run two copies. */
@@ -99,19 +103,19 @@ export function respondingGuestGate(guestCase: GuestCase): Gate | null {
   if (futile === null) return null;
   const { name } = guest;
   const failure = `${futile.probe.probe}: ${futile.probe.reason}`;
-  const override = `or move it all the same: \`proxwarden failover ${name}\``;
+  const override = `or run \`proxwarden failover ${name}\` to fail over anyway`;
   switch (futile.cause) {
     case 'response':
       return fail(
         'answers',
-        `${name} answers, but not as its check wants (${failure}), and it would answer the same on another node`,
-        `correct the check or the service, ${override}`,
+        `${name} responds, but fails its check (${failure}), and would respond the same way on another node`,
+        `fix the check or the service, ${override}`,
       );
     case 'external':
       return fail(
         'answers',
-        `${name} itself answers, and what fails is a check of something else (${failure}), which would fail on another node, too`,
-        `see to that, ${override}`,
+        `${name} responds, but a check that depends on another system fails (${failure}), and a failover would not fix that`,
+        `fix that system, ${override}`,
       );
     case 'address':
       return fail(

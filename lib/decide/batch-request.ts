@@ -48,7 +48,7 @@ export function decideBatch(
 
 function singleFailoverAdvice({ container, mode, to }: FailoverRequest): string {
   const where = to === undefined ? '' : ` --to ${to.cluster}/${to.node}`;
-  return `when those are done, \`proxwarden failover ${container}${mode === 'planned' ? ' --planned' : ''}${where}\``;
+  return `when those have finished, run \`proxwarden failover ${container}${mode === 'planned' ? ' --planned' : ''}${where}\``;
 }
 
 /**

@@ -37,11 +37,11 @@ export function resolveNodeKey(inventory: Inventory, state: State, named: string
   const found = known.filter((place) => place === named || place.endsWith(`/${named}`));
   const [only, second] = found;
   if (second !== undefined)
-    throw new InputError(`${named} is a node of several clusters: name it ${found.join(' or ')}`);
+    throw new InputError(`several clusters have a node ${named}; specify ${found.join(' or ')}`);
   if (only !== undefined) return only;
   const suggestion = closestMatch(named, [...known, ...known.map((place) => parseNodeKey(place).node)]);
   throw new InputError(
-    `there is no node ${plainText(named)} (${known.join(', ') || 'none is known: run `proxwarden check` first'})`,
+    `unknown node ${plainText(named)} (known nodes: ${known.join(', ') || 'none; run `proxwarden check` first'})`,
     suggestion === undefined ? {} : { hint: `did you mean ${suggestion}?` },
   );
 }

@@ -4,6 +4,7 @@
  */
 import type { ProtectedGuest, Inventory, Target } from '../model/inventory/inventory.ts';
 import { once } from '../util/once.ts';
+import { failureCount } from '../util/text.ts';
 import { emptyGuestState, type State } from '../model/state/state.ts';
 import { startAfterBootReason } from './health/after-boot.ts';
 import { fenceMaintenanceGate, maintenanceGate } from './suspensions.ts';
@@ -116,7 +117,7 @@ export function decide(input: DecideInput, assessWith = assess): Decision[] {
 
 function decideGuest(guestCase: GuestCase): Decision {
   const busy = guestCase.busy.get(guestCase.guest.name);
-  if (busy !== undefined) return noActionDecision(guestCase, 'none', `operation ${busy} is under way`);
+  if (busy !== undefined) return noActionDecision(guestCase, 'none', `operation ${busy} is in progress`);
   return decideOutdated(guestCase) ?? decideCurrent(guestCase);
 }
 
@@ -148,7 +149,7 @@ function decideCurrent(guestCase: GuestCase): Decision {
   const { guest, verdict, record, request } = guestCase;
   const suspensions = suspensionGates(guestCase);
   if (request !== undefined) {
-    const flip = '`proxwarden unpause`, or add --despite-pause if this disturbs nobody';
+    const flip = 'run `proxwarden unpause`, or add --despite-pause to override the pause';
     const holdGate =
       suspensions.pause === null || request.despitePause === true ? [] : [{ ...suspensions.pause, flip }];
     return actionDecision(guestCase, [
@@ -163,7 +164,7 @@ function decideCurrent(guestCase: GuestCase): Decision {
       return moveAfterOutages(guestCase) ?? noActionDecision(guestCase, 'none', verdict.reason);
     case 'stopped-by-hand':
       return verdict.until === undefined
-        ? noActionDecision(guestCase, 'none', `${verdict.reason}: left alone`)
+        ? noActionDecision(guestCase, 'none', `${verdict.reason}; no action is taken`)
         : (startAfterBoot(guestCase) ?? noActionDecision(guestCase, 'wait', verdict.reason));
     case 'inconclusive':
       return noActionDecision(guestCase, 'wait', verdict.reason);
@@ -175,7 +176,7 @@ function decideCurrent(guestCase: GuestCase): Decision {
       ...noActionDecision(
         guestCase,
         'wait',
-        `${suspensions.maintenance.evidence}: left alone (${verdict.reason})`,
+        `${suspensions.maintenance.evidence}; no action is taken (${verdict.reason})`,
       ),
       gates: [suspensions.maintenance],
     };
@@ -185,12 +186,16 @@ function decideCurrent(guestCase: GuestCase): Decision {
     return noActionDecision(
       guestCase,
       'wait',
-      `${record.failures} of ${guest.failureThreshold} consecutive failures: ${verdict.reason}`,
+      `${failureCount(record.failures, guest.failureThreshold)}: ${verdict.reason}`,
     );
   const grace = graceGate(guestCase);
   if (grace !== null) return waiting(guestCase, [grace], grace);
   if (guest.mode === 'observe')
-    return noActionDecision(guestCase, 'none', `down, and mode: observe never acts: ${verdict.reason}`);
+    return noActionDecision(
+      guestCase,
+      'none',
+      `down (${verdict.reason}), but mode: observe allows no action`,
+    );
   const gates = allAutomaticGates(guestCase);
   const mayStart = gates.every((gate) => gate.ok || ruleOf(gate).allowsStartInPlace === true);
   const why = mayStart ? fallbackStartReason(guestCase) : null;
@@ -253,7 +258,7 @@ function moveAfterOutages(guestCase: GuestCase): Decision | null {
   return decision.action?.sourceAlive === true && decision.action.fence.length === 0
     ? {
         ...decision,
-        verdict: { ...decision.verdict, reason: `it answers now, and was ${why}` },
+        verdict: { ...decision.verdict, reason: `healthy now, but was ${why}` },
       }
     : null;
 }
@@ -271,7 +276,7 @@ function actionDecision(guestCase: GuestCase, gates: readonly Gate[]): Decision 
     return { ...waiting(guestCase, all, bad), rejected: [...outcome.rejected] };
   if (bad !== undefined || outcome.action === null)
     return {
-      ...blocked(guestCase, all, bad ?? fail('action', 'nothing can be done', null)),
+      ...blocked(guestCase, all, bad ?? fail('action', 'no action is possible', null)),
       rejected: [...outcome.rejected],
     };
   // Also for a queued failover: its capacity is reserved, and other members of its `keepApart` groups avoid its node.
@@ -299,7 +304,7 @@ function restoreQueueGate(
   const { cluster, backup } = guest;
   const mayBegin = preparesAhead(action) ? whyPreparationWaits : whyRestoreWaits;
   const why = mayBegin(inventory.limits, pendingCopies, action.target, `${cluster}/${backup.storage}`);
-  return why === null ? null : fail('turn', why, 'the next run goes on');
+  return why === null ? null : fail('turn', why, 'wait for the next run');
 }
 
 function blocked(guestCase: GuestCase, gates: readonly Gate[], failedGate: Gate): Decision {

@@ -55,8 +55,8 @@ export function dependencyGate(guestCase: GuestCase): Gate | null {
     ? null
     : waitGate(
         'needs',
-        `it needs ${down.name}, which is not well: that comes first`,
-        `see to ${down.name}, or run \`proxwarden failover ${guest.name}\``,
+        `the guest depends on ${down.name}, which must recover first`,
+        `fix ${down.name}, or run \`proxwarden failover ${guest.name}\``,
       );
 }
 
@@ -92,8 +92,8 @@ export function impliedDependencyGate(guestCase: GuestCase): Gate | null {
     const gate = now - since < MAX_WAIT_MS ? waitGate : fail;
     return gate(
       'needs',
-      `it began to fail when ${name} was down, and may need it: moving it would not help`,
-      `see to ${name}, or move it all the same: \`proxwarden failover ${guest.name}\`; \`needs: []\` in the inventory says that it needs nobody`,
+      `the guest started to fail while ${name} was down and may depend on it, so a failover would not help`,
+      `fix ${name}, or run \`proxwarden failover ${guest.name}\` to fail over anyway; set \`needs: []\` in the inventory if the guest has no dependencies`,
     );
   }
   return null;

@@ -22,7 +22,7 @@ import { withConfirmation } from './nodes/simulate-confirmation.ts';
 import { whyNotFence, fenceBackoffReason } from './nodes/may-fence.ts';
 import { copyName } from './copies/names.ts';
 import type { ClusterView, Observation } from '../model/cluster/observation.ts';
-import type { FailoverAction, Gate, Copy } from '../model/decision.ts';
+import { PROOF_NAMES, type FailoverAction, type Gate, type Copy } from '../model/decision.ts';
 import type { ArchivedConfig } from '../model/cluster/guest-config.ts';
 import type { ObservedStandby } from '../model/copies/standby.ts';
 import type { Placement } from './target/placement.ts';
@@ -42,8 +42,8 @@ import { INTERNAL } from '../model/internal.ts';
 export function unobservedClusterGate({ name, cluster: home }: ProtectedGuest, other: Copy): Gate {
   return fail(
     'proof',
-    `${copyName(other, home)} can't be proven to be off: cluster ${other.cluster} has not been looked at`,
-    `name cluster ${other.cluster} in the inventory, or under nodes of ${name}`,
+    `${copyName(other, home)} cannot be proven to be off because cluster ${other.cluster} was not polled`,
+    `add cluster ${other.cluster} to the inventory, or to nodes of ${name}`,
   );
 }
 
@@ -74,7 +74,7 @@ export function restoreGates(issues: readonly RestoreIssue[]): Gate[] {
   const fixes = blockers.flatMap(({ fix }) => (fix === null ? [] : [fix]));
   return [
     ...(blockers.length === 0 ? [] : [fail('restore', text(blockers), [...new Set(fixes)].join('; '))]),
-    ...(losses.length === 0 ? [] : [pass('restore', `with these losses: ${text(losses)}`)]),
+    ...(losses.length === 0 ? [] : [pass('restore', `possible with limitations (${text(losses)})`)]),
   ];
 }
 
@@ -87,7 +87,7 @@ export function targetGate(
     return pass(
       'target',
       [
-        `${targetLabel(target, home)}${failover.placement === 'spread' && alternatives.length > 0 ? ' (most memory free)' : ''}${alternatives.length > 0 ? `, then ${alternatives.map((t) => targetLabel(t, home)).join(', ')}` : ''}`,
+        `${targetLabel(target, home)}${failover.placement === 'spread' && alternatives.length > 0 ? ' (most free memory)' : ''}${alternatives.length > 0 ? `, then ${alternatives.map((t) => targetLabel(t, home)).join(', ')}` : ''}`,
         ...unsure,
       ].join('; '),
     );
@@ -97,7 +97,7 @@ export function targetGate(
   const fix = (soon ?? rejected.find((r) => r.fix !== undefined))?.fix;
   return (soon === undefined ? fail : waitGate)(
     'target',
-    `no node can take it: ${message.map((r) => `${r.what}: ${r.why}`).join('; ') || 'the inventory names none'}`,
+    `no target node is available (${message.map((r) => `${r.what}: ${r.why}`).join('; ') || 'the inventory lists none'})`,
     fix ?? noTargetAdvice(message.map((r) => r.cause)),
   );
 }
@@ -111,7 +111,7 @@ export function proofGate(
   const { guest, observation, now } = input;
   const probes = observation.probes[guest.name] ?? [];
   // Check results apply to the current copy. A superseded copy shares its addresses, which keep responding while the
-  // current copy runs, so only its node's report (P2) or a fence (P3) counts.
+  // current copy runs, so only its node's report or a fence counts.
   const prove = (seen: Observation) =>
     proofOf({
       copy: other,
@@ -128,7 +128,7 @@ export function proofGate(
   if (how.isSource && how.alive)
     return pass(
       'proof',
-      `${key} ${sourceStoppedBy(input, view, other) === undefined ? 'will be stopped' : 'is stopped'}, and its node must say so (P2)`,
+      `${key} ${sourceStoppedBy(input, view, other) === undefined ? 'will be stopped' : 'is stopped'}, and its node must confirm that (proof: ${PROOF_NAMES[2]})`,
     );
   const where = `${other.cluster}/${other.node}`;
   // An operator who requests the failover may have repaired the device.
@@ -136,7 +136,7 @@ export function proofGate(
   const fenced = whyNotFence(input, view, other.node) ?? backoff;
   if (fenced === null) {
     how.fence.add(where);
-    return pass('proof', `${text}; the fence will switch ${other.node} off first (P3)`);
+    return pass('proof', `${text}; ${other.node} will be fenced first (proof: ${PROOF_NAMES[3]})`);
   }
   const unproven = (gate: typeof waitGate, detail: string, flip: string): Gate => ({
     ...gate('proof', `${insufficientProofText(proof, other, guest)}; ${detail}`, flip),
@@ -150,7 +150,7 @@ export function proofGate(
     due !== null &&
     isProofSufficient(prove(withWatchdogOff(observation, view, other.node)), guest.failover)
   )
-    return unproven(waitGate, due.detail, 'wait, or power it off by hand');
+    return unproven(waitGate, due.detail, `wait, or power off ${other.node} manually`);
   const gate = unproven(
     fail,
     `${fenced}${watchdogText(view, other.node)}`,
@@ -164,12 +164,12 @@ export function proofGate(
 
 /** Advice for a guest that no node can take, based on why the nodes were rejected. */
 function noTargetAdvice(causes: readonly Blocker['cause'][]): string {
-  if (causes.includes('vmid-taken')) return 'free that vmid, or give the copies others under failover.vmids';
+  if (causes.includes('vmid-taken')) return 'free that vmid, or set other vmids in failover.vmids';
   if (causes.includes('backup-storage'))
     return 'compare backup.storage and failover.restoreStorage with `pvesm status`; the token needs Datastore.Audit on them';
   if (causes.every((cause) => cause === 'offline' || cause === 'current-node'))
-    return 'bring that node back, or name another one under nodes';
-  return 'make room on one of its nodes, or name another one under nodes';
+    return 'bring a target node back online, or add another one to nodes in the inventory';
+  return 'free resources on a target node, or add another one to nodes in the inventory';
 }
 
 /** A `standby` must contain the newest backup, or an unlisted one that is newer than all listed backups. */
@@ -204,14 +204,14 @@ export function backupGate(
   if (chosen === null)
     return { choice, gate: noBackupGate(choice, rules, observation.backups, isConfigRead) };
   if (standby !== null && !isSameArchive(chosen.volid, standby.source)) {
-    const evidence = `it holds ${standby.source}, and ${chosen.volid} is the one to use`;
+    const evidence = `the standby was restored from ${standby.source}, but the backup to use is ${chosen.volid}`;
     return { choice, gate: fail('standby', evidence, null) };
   }
   const doubt =
     chosen === unlisted
-      ? `${chosen.storage} does not list it any more, and the standby was made of it before`
+      ? `${chosen.storage} no longer lists this backup, but the standby was restored from it earlier`
       : choice.doubt;
-  const lost = `${chosen.volid}, ${backupAgeText(chosen, rules)}: what was written since is lost${choice.isEarlier === true ? `; ${guestLabel(current)} was restored from it, and has no usable backup of its own` : ''}`;
+  const lost = `${chosen.volid}, ${backupAgeText(chosen, rules)}; data written since then is lost${choice.isEarlier === true ? `; ${guestLabel(current)} was restored from this backup, and has no usable newer one` : ''}`;
   const replica = newerReplicaText(rememberedReplicas(input.state, current), current, chosen.at);
   return { choice, gate: pass('backup', [lost, doubt, replica].filter((part) => part !== null).join('; ')) };
 }
@@ -220,8 +220,8 @@ export function backupGate(
 function unreadableListGate(why: string): Gate {
   return fail(
     'backup',
-    `the list of backups can't be read: ${why}`,
-    'see why that storage does not answer: the next run asks again',
+    `cannot list the backups (${why})`,
+    'check the backup storage; the next run tries again',
   );
 }
 
@@ -242,36 +242,36 @@ function noBackupGate(
     return unlessAccepted(
       tooOld,
       dataLossMs(tooOld, rules) > backup.maxAgeMs
-        ? `the newest usable backup is ${backupAgeText(tooOld, rules)}, and backup.maxAge is ${formatDuration(backup.maxAgeMs)}`
-        : `the newest usable backup is of an earlier copy, and ${backupAgeText(tooOld, rules)}`,
-      `accept the loss: ${acceptLossCommand(guest, tooOld, rules)}`,
+        ? `the newest usable backup is ${backupAgeText(tooOld, rules)}, but backup.maxAge is ${formatDuration(backup.maxAgeMs)}`
+        : `the newest usable backup belongs to an earlier copy, and is ${backupAgeText(tooOld, rules)}`,
+      `to accept the data loss, run ${acceptLossCommand(guest, tooOld, rules)}`,
     );
   const named = rules.named?.volid;
   if (named !== undefined && !backups.some((b) => isSameArchive(b.volid, named)))
     return fail(
       'backup',
       `there is no backup ${named} of ${name} on ${backup.storage}`,
-      `\`proxwarden backup list ${name}\` shows those that there are`,
+      `run \`proxwarden backup list ${name}\` to see the available backups`,
     );
   const undated = isClockWrong === true ? rejected.at(-1) : undefined;
   const newest = backups.find(({ volid }) => volid === undated?.what);
   if (undated !== undefined && newest !== undefined)
     return unlessAccepted(
       newest,
-      `nobody can say how old the newest backup of ${name} is: ${undated.what} was ${undated.why}`,
-      `set the clocks right (\`timedatectl\`), and the next run goes on; or ${acceptLossCommand(guest, newest, rules)}`,
+      `the age of the newest backup of ${name} is unknown because ${undated.what} was ${undated.why}`,
+      `correct the clocks (\`timedatectl\`) and wait for the next run, or run ${acceptLossCommand(guest, newest, rules)}`,
     );
   if (unclaimed !== undefined)
     return unlessAccepted(
       unclaimed,
-      `${guestLabel(current)} has backups on ${backup.storage}, but whether they are those of ${name} is not known: ${isConfigRead ? 'its config has no MAC address or SMBIOS UUID' : `${current.node} fell silent before its MAC addresses had been read`}`,
-      `if no other cluster has its backups there, ${acceptLossCommand(guest, unclaimed, rules)}`,
+      `${guestLabel(current)} has backups on ${backup.storage}, but they cannot be matched to ${name} because ${isConfigRead ? 'its config has no MAC address or SMBIOS UUID' : `${current.node} stopped responding before the guest's MAC addresses were read`}`,
+      `if no other cluster writes backups to that storage, run ${acceptLossCommand(guest, unclaimed, rules)}`,
     );
   const reasons = rejected.slice(0, 3).map((r) => `${r.what}: ${r.why}`);
   return fail(
     'backup',
     `no usable backup of ${guestLabel(current)} on ${backup.storage}${reasons.length > 0 ? ` (${reasons.join('; ')})` : ''}`,
-    'make one, or correct backup.storage',
+    'create a backup, or correct backup.storage',
   );
 }
 

@@ -1,4 +1,6 @@
 /** Decides on a failover itself: source, proof, return, backup, place. Pure. */
+import { parseNodeKey } from '../model/cluster/node-key.ts';
+import { listed } from '../util/text.ts';
 import { guestLabel } from '../model/cluster/guest-kind.ts';
 import { detailOf } from '../model/cluster/guest-lookup.ts';
 import { formatAgo } from '../util/units.ts';
@@ -58,7 +60,7 @@ export function decideFailover(input: GuestCase): FailoverOutcome {
     const [bar] = [...outcome.gates].filter(({ ok }) => !ok);
     rejected.push({
       what: standbyName(standby, input.guest.cluster),
-      why: bar?.evidence ?? 'no vmid is left',
+      why: bar?.evidence ?? 'no vmid is free',
     });
   }
   const outcome = decideWith(input, null);
@@ -105,8 +107,8 @@ function decideWith(input: GuestCase, standby: ObservedStandby | null): Failover
     return blockedOutcome(
       fail(
         'source',
-        `${guest.name} (vmid ${guest.vmid}) is not in cluster ${guest.cluster}`,
-        'correct vmid or cluster in the inventory; the token needs VM.Audit on /vms to see it',
+        `${guest.name} (vmid ${guest.vmid}) was not found in cluster ${guest.cluster}`,
+        'correct vmid or cluster in the inventory; the token needs VM.Audit on /vms to see the guest',
       ),
     );
   const source = sourceGate(input, view, current);
@@ -234,6 +236,8 @@ function decideWith(input: GuestCase, standby: ObservedStandby | null): Failover
     why: describeAction(input, {
       from: current,
       to: targetLabel(target, guest.cluster),
+      isFailback:
+        input.request?.mode === 'planned' && home?.cluster === target.cluster && home.node === target.node,
       vmid,
       backup: chosen,
       fence: [...fence],
@@ -253,7 +257,9 @@ function standbyBridgeGates(
   const { nets } = planBridges(guest, config, origin ?? originOf(guest, current, backup), standby).config;
   return nets
     .filter(({ key, bridge }) => bridgeOf(standby.nets[key] ?? '') !== bridge)
-    .map(({ key, bridge }) => fail('standby', `its ${key} is not on bridge ${bridge ?? 'none'}`, null));
+    .map(({ key, bridge }) =>
+      fail('standby', `${key} of the standby is not on bridge ${bridge ?? 'none'}`, null),
+    );
 }
 
 /** The current copy's config, as its node reports it. The upcoming backup will contain the same config. */
@@ -266,6 +272,7 @@ function describeAction(
   {
     from,
     to,
+    isFailback,
     vmid,
     backup,
     fence,
@@ -275,6 +282,7 @@ function describeAction(
   }: {
     from: Copy;
     to: string;
+    isFailback: boolean;
     vmid: number;
     backup: BackupView | null;
     fence: readonly string[];
@@ -283,21 +291,33 @@ function describeAction(
     standby: ObservedStandby | null;
   },
 ): string {
+  const original = copyName(from, home);
+  const copy = guestLabel({ vmid, type: from.type });
+  const restore = `on ${to} as ${copy}${stopped === undefined ? '' : ' (kept stopped)'}`;
   const steps = [
-    ...(fence.length > 0 ? [`power off ${fence.join(', ')}`] : []),
-    ...(alone === undefined ? [] : [`lower the votes that ${alone.node} expects`]),
-    ...(standby === null
+    ...(fence.length > 0
       ? [
-          backup === null
-            ? `${stopped === undefined ? 'stop and back up' : 'back up the stopped'} ${guestLabel(from)} on ${from.node}`
-            : `take the backup of ${formatAgo(createdAtByHostClock(backup), now)}`,
-          `restore it on ${to} as ${guestLabel({ vmid, type: from.type })}${stopped === undefined ? '' : ', not started'}`,
+          `fence ${listed(
+            fence.map((place) => targetLabel(parseNodeKey(place), home)),
+            Infinity,
+          )}`,
         ]
-      : [
-          `start the standby ${guestLabel(standby)} on ${to}, restored from the backup of ${formatAgo(standby.backupAt, now)}`,
-        ]),
+      : []),
+    ...(alone === undefined ? [] : [`lower the expected votes on ${alone.node}`]),
+    ...(standby !== null
+      ? [
+          `start the standby ${guestLabel(standby)} on ${to}, restored from the backup of ${formatAgo(standby.backupAt, now)}, to replace ${original}`,
+        ]
+      : backup === null
+        ? [
+            `${stopped === undefined ? 'stop and back up' : 'back up the stopped'} ${original}`,
+            `restore it ${restore}`,
+          ]
+        : [
+            `restore the backup of ${formatAgo(createdAtByHostClock(backup), now)} ${restore} to replace ${original}`,
+          ]),
   ];
-  return `${steps.join(', ')}, in place of ${copyName(from, home)}`;
+  return `${isFailback ? `fail back to ${to}: ` : ''}${steps.join(', then ')}`;
 }
 
 function blockedOutcome(gate: Gate): FailoverOutcome {

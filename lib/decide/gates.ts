@@ -33,22 +33,25 @@ export function automaticGates(input: GuestCase): Gate[] {
   const unreachable = possiblyPartitionedNode(input);
   const gates = [
     guest.failover.auto
-      ? pass('auto', 'the inventory allows automatic failover')
+      ? pass('auto', 'automatic failover is on')
       : fail(
           'auto',
-          'the inventory does not allow automatic failover',
+          'automatic failover is off',
           unreachable === null
             ? `set failover.auto: true, or run \`proxwarden failover ${name}\``
             : inspectNodeAdvice(unreachable, `run \`proxwarden failover ${name}\``),
         ),
     record.error === null
-      ? pass('error', 'no earlier failure')
+      ? pass('error', 'not in the error state')
       : record.error.whileAlive === true && isNodeOffline(input)
-        ? pass('error', `${record.error.operation} has left it to you, but now its node is dead`)
+        ? pass(
+            'error',
+            `the error state from ${record.error.operation} does not apply because the node has failed since then`,
+          )
         : fail(
             'error',
-            `hands off since ${record.error.operation}: ${record.error.reason}`,
-            `look into it, then \`proxwarden ack ${name}\``,
+            `in the error state since ${record.error.operation}: ${record.error.reason}`,
+            `fix the cause, then run \`proxwarden ack ${name}\``,
           ),
   ];
   const since = record.lastFailoverAt === null ? null : now - record.lastFailoverAt;
@@ -59,7 +62,7 @@ export function automaticGates(input: GuestCase): Gate[] {
     gates.push(
       fail(
         'cooldown',
-        `the last failover was ${since < 0 ? 'in the future (the clock was set back)' : formatAgo(now - since, now)}, the cooldown is ${formatDuration(guest.failover.cooldownMs)}`,
+        `the last failover was ${since < 0 ? 'in the future (the clock was set back)' : formatAgo(now - since, now)}, and the cooldown is ${formatDuration(guest.failover.cooldownMs)}`,
         `wait, or run \`proxwarden failover ${name}\``,
       ),
     );
@@ -109,7 +112,7 @@ function retryGate(input: GuestCase): Gate | null {
   if (waitMs <= 0 || waitMs > pauseMs) return null;
   return waitGate(
     'retry',
-    `${times === 1 ? 'its last failover' : `its last ${times} failovers`} came to nothing; ProxWarden tries again in ${formatDuration(waitMs)}`,
+    `${times === 1 ? 'the last failover' : `the last ${times} failovers`} did not succeed; next attempt in ${formatDuration(waitMs)}`,
     `wait, or run \`proxwarden failover ${guest.name}\``,
   );
 }
@@ -119,13 +122,12 @@ function quorumAdvice(view: ClusterView | undefined): string {
   const endpoints = view?.endpoints ?? [];
   const shut = endpoints.filter((endpoint) => !endpoint.ok);
   if (shut.length < endpoints.length || shut.length === 0)
-    return 'restore quorum, or make an endpoint of the quorate side reachable';
+    return 'restore quorum, or make a node that has quorum reachable';
   const failures = shut.map(({ failure }) => failure);
   if (failures.includes('tls'))
-    return "compare the certificate with `pvenode cert info` on its node, then put its fingerprint (or the CA) into the inventory's api.tls";
-  if (failures.includes('auth'))
-    return "give the inventory's api.token (or user and password) that the cluster accepts";
-  return 'make an endpoint of the cluster reachable from this machine';
+    return 'compare the certificate with `pvenode cert info` on its node, then set its fingerprint (or the CA) in api.tls in the inventory';
+  if (failures.includes('auth')) return 'set a valid api.token (or user and password) in the inventory';
+  return 'make an endpoint of the cluster reachable from the ProxWarden host';
 }
 
 /** Gates that also apply to manual requests. */
@@ -134,12 +136,12 @@ export function safetyGates(input: GuestCase): Gate[] {
   const gates = [
     quorumGate(input),
     copies.problems.length === 0
-      ? pass('lineage', 'the inventory and the notes of its copies agree')
+      ? pass('lineage', 'the inventory and the notes of the copies agree')
       : fail(
           'lineage',
           copies.problems.join('; '),
           copies.unread.length === copies.problems.length
-            ? 'bring its node back, or give the inventory a `shell:`, which reads it on a living node'
+            ? 'bring that node back online, or add `shell:` to the inventory so that the config can be read on another node'
             : 'correct the inventory, or the notes of that copy',
         ),
   ];
@@ -150,7 +152,7 @@ export function safetyGates(input: GuestCase): Gate[] {
       fail(
         'pending',
         `${guestLabel(pending)} on ${pending.node} is an unfinished copy of operation ${pending.operation ?? '?'}`,
-        'let that operation end, or destroy the unfinished copy by hand',
+        'wait for that operation to finish, or destroy the unfinished copy manually',
       ),
     );
   // The failover of an outdated guest is its recovery.
@@ -177,13 +179,16 @@ function quorumGate(input: GuestCase): Gate {
   if (view === undefined || view.via === null || !view.quorate)
     return fail(
       'quorum',
-      [`no node with quorum answers in cluster ${cluster}`, ...(view?.problems ?? [])].join('; '),
+      [`no node with quorum responds in cluster ${cluster}`, ...(view?.problems ?? [])].join('; '),
       quorumAdvice(view),
     );
   const split = endpointDisagreement(view, node);
   return split === null
-    ? pass('quorum', view.standalone ? 'stand-alone node' : `quorate, seen through ${view.via}`)
-    : fail('quorum', split, 'let the nodes agree: compare `pvecm status` on each of them');
+    ? pass(
+        'quorum',
+        view.standalone ? 'stand-alone node' : `the cluster has quorum (reported by ${view.via})`,
+      )
+    : fail('quorum', split, 'compare `pvecm status` on all nodes, and fix the cluster network');
 }
 
 /**
@@ -196,7 +201,7 @@ function orphanGate({ guest, observation, copies }: GuestCase): Gate | null {
   const [orphan] = Object.values(observation.clusters).flatMap((view) => orphansOf(guest, view));
   return orphan === undefined
     ? null
-    : fail('orphan', orphanText(orphan, copies), `end it: ${orphanAdvice(orphan, copies)}`);
+    : fail('orphan', orphanText(orphan, copies), orphanAdvice(orphan, copies));
 }
 
 function haGate(input: GuestCase): Gate | null {
@@ -207,15 +212,15 @@ function haGate(input: GuestCase): Gate | null {
   if (ha != null)
     return fail(
       'ha',
-      `Proxmox VE's own HA manager runs ${ha.sid} (${ha.state})`,
-      `remove it there (\`ha-manager remove ${ha.sid}\`), or from the inventory`,
+      `${ha.sid} is managed by Proxmox VE HA (${ha.state})`,
+      `remove the guest from HA (\`ha-manager remove ${ha.sid}\`) or from the inventory`,
     );
   return view?.haProblem === undefined
     ? null
     : fail(
         'ha',
-        `ProxWarden can't tell whether the HA manager runs it: ${view.haProblem}`,
-        'give the token Sys.Audit on /',
+        `cannot determine whether Proxmox VE HA manages the guest (${view.haProblem})`,
+        'grant the token Sys.Audit on /',
       );
 }
 
@@ -247,7 +252,7 @@ function unreachableClusterGate({ cluster, standalone, remembered = 0 }: Cluster
   const then = formatAgo(remembered, now);
   return pass(
     'quorum',
-    `${standalone ? 'stand-alone node' : 'cluster'} ${cluster} is silent; what it was ${then} is remembered`,
+    `${standalone ? 'stand-alone node' : 'cluster'} ${cluster} does not respond; using its last known state from ${then}`,
   );
 }
 
@@ -257,7 +262,7 @@ function survivorGate(view: ClusterView, { node, other }: SurvivingNode, input: 
   if (not === null)
     return pass(
       'quorum',
-      `${node} has no quorum without ${other}; once ${other} is proven off, the votes that ${node} expects are lowered`,
+      `${node} has no quorum without ${other}; the expected votes on ${node} will be lowered once ${other} is proven to be off`,
     );
   const gate = fail('quorum', `${node} has no quorum without ${other}, and ${not.why}`, not.flip);
   const { cluster } = view;
@@ -277,7 +282,7 @@ function nodesGate(input: GuestCase): Gate {
   return down * 2 > nodes.length
     ? fail(
         'nodes',
-        `${down} of ${nodes.length} nodes are down: nothing is automatic`,
+        `${down} of ${nodes.length} nodes are offline, so automatic failover is suspended`,
         down === nodes.length
           ? 'bring a node back online; `proxwarden fence status` shows which ones have power'
           : `run \`proxwarden failover ${guest.name}\``,

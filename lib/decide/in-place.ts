@@ -29,18 +29,18 @@ export function decideInPlace(guestCase: GuestCase): { kind: 'start' | 'restart'
   if (detail?.standstill === 'no-room')
     return {
       kind: 'restart',
-      why: `${guestLabel(current)} stands still on ${current.node}, since ${fullStorageText(detail)} has no room left: it is let go on once, in case there is room again`,
+      why: `resume ${guestLabel(current)} on ${current.node}, which was paused because ${fullStorageText(detail)} was full (one attempt)`,
     };
   if (status === 'stopped')
     return {
       kind: 'start',
-      why: `${guestLabel(current)} is stopped on ${current.node}, not by hand: it is started there once`,
+      why: `start ${guestLabel(current)} on ${current.node} because it stopped unexpectedly (one attempt)`,
     };
   const respondsUnexpectedly = unexpectedResponse(observation.probes[guest.name] ?? []) !== null;
   if (status === 'running')
     return {
       kind: 'restart',
-      why: `${guestLabel(current)} runs on ${current.node}, its service does not answer${respondsUnexpectedly ? ' as its checks want' : ''}: it is restarted there once`,
+      why: `restart ${guestLabel(current)} on ${current.node} because its service ${respondsUnexpectedly ? 'fails its checks' : 'does not respond'} (one attempt)`,
     };
   return null;
 }
@@ -61,7 +61,7 @@ export function fallbackStartReason(guestCase: GuestCase): string | null {
   if (restartedAt !== null && !wasCancelled(guestCase.record) && Math.abs(now - restartedAt) < pauseMs)
     return null;
   return couldStart(guestCase, current)
-    ? `${guestLabel(current)} is stopped on ${current.node}, not by hand, and can't be moved now: it is started there`
+    ? `start ${guestLabel(current)} on ${current.node} because it stopped unexpectedly and cannot be failed over now`
     : null;
 }
 

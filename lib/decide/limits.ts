@@ -32,8 +32,8 @@ export function flappingGate({ guest, record, now }: GuestCase): Gate | null {
     ? null
     : fail(
         'flapping',
-        `it has been failed over ${count === 1 ? 'once' : `${count} times`} within 24 h and fails again (failover.maxPerDay: ${maxPerDay})`,
-        `find out what is wrong with it, then \`proxwarden ack ${guest.name}\``,
+        `the guest was failed over ${count === 1 ? 'once' : `${count} times`} within 24 h and is failing again (failover.maxPerDay: ${maxPerDay})`,
+        `fix the cause, then run \`proxwarden ack ${guest.name}\``,
       );
 }
 
@@ -140,18 +140,18 @@ export function limitGate(
   if (run.size >= failoversPerRun && !(node !== null && run.has(node)))
     return fail(
       'limits',
-      `${counted(run.size, 'failover')} in this run, the limit is ${failoversPerRun}`,
-      'the next run goes on',
+      `${counted(run.size, 'failover')} in this run, and the limit is ${failoversPerRun}`,
+      'wait for the next run',
     );
   if (hour.size >= failoversPerHour && !(node !== null && hour.has(node)))
     return fail(
       'limits',
-      `${counted(hour.size, 'failover')} within the hour, the limit is ${failoversPerHour}`,
+      `${counted(hour.size, 'failover')} in the last hour, and the limit is ${failoversPerHour}`,
       'wait, or raise limits.failoversPerHour',
     );
-  const together = node !== null && hour.has(node) ? '; all of a node that is off count as one' : '';
+  const together = node !== null && hour.has(node) ? '; all failovers from one failed node count as one' : '';
   return pass(
     'limits',
-    `${run.size} of ${failoversPerRun} in this run, ${hour.size} of ${failoversPerHour} within the hour${together}`,
+    `${run.size} of ${failoversPerRun} failovers in this run, ${hour.size} of ${failoversPerHour} in the last hour${together}`,
   );
 }

@@ -30,8 +30,8 @@ export function lockGate({
   if (lock === 'suspended')
     return fail(
       'lock',
-      `${where} is hibernated, and so can be neither backed up nor stopped`,
-      `wake it, on ${node}: \`${guestCommand(current, 'resume')}\``,
+      `${where} is hibernated, so it cannot be backed up or stopped`,
+      `run \`${guestCommand(current, 'resume')}\` on ${node}`,
     );
   const backup = view?.backupLocks?.find(
     (backupLock) => backupLock.node === node && backupLock.vmid === vmid,
@@ -39,19 +39,19 @@ export function lockGate({
   if (backup?.cut === true)
     return fail(
       'lock',
-      `${where} is still locked by a backup that was cut short`,
-      `on ${node}, \`${guestCommand(current, 'unlock')}\``,
+      `${where} is still locked by an interrupted backup`,
+      `run \`${guestCommand(current, 'unlock')}\` on ${node}`,
     );
   // The backup ends before the guest is stopped (act/backup/backup-queue.ts).
   if (backup !== undefined && request !== undefined && request.backup === undefined)
-    return pass('lock', `a backup of ${where} is being made, and waited for`);
+    return pass('lock', `a backup of ${where} is running; the failover waits for it`);
   if (backup !== undefined) {
     const gate = now - (record.firstFailureAt ?? now) < HUNG_BACKUP_MS ? waitGate : fail;
-    return gate('lock', `a backup of ${where} is being made`, 'wait until it is over, or stop its task');
+    return gate('lock', `a backup of ${where} is running`, 'wait for the backup to finish, or stop its task');
   }
   return fail(
     'lock',
     `${where} is locked (${lock})`,
-    `let the task that holds the lock end; if there is none, \`${guestCommand(current, 'unlock')}\` on its node`,
+    `wait for the task that holds the lock; if there is none, run \`${guestCommand(current, 'unlock')}\` on ${node}`,
   );
 }

@@ -59,7 +59,7 @@ export function withOlderCopyStop(decision: Decision, guestCase: GuestCase): Dec
     gate === supposed && gate.ok ? pass('proof', `${what} will be stopped first`) : gate,
   );
   if (decision.action === null) return { ...decision, gates };
-  const why = `stop ${what}, ${decision.why}`;
+  const why = `stop ${what}, then ${decision.why}`;
   return { ...decision, why, gates, action: { ...decision.action, stopsOlder: older } };
 }
 
@@ -90,13 +90,13 @@ function losslessAdvice(
 ): string | null {
   const outdated = onlineNodesText(view);
   if (cause === 'missed')
-    return `if ${copy.node} can boot, power ${outdated} off, start ${copy.node}, then ${outdated}`;
+    return `if ${copy.node} can boot, power off ${outdated}, power on ${copy.node}, then power on ${outdated}`;
   // A vmid can have only one config in a cluster.
   if (record.savedConfig === undefined || guestsAt(view, copy.vmid).some(({ node }) => node !== copy.node))
     return null;
   const host = view.nodes.find(({ name }) => name === copy.node)?.ip ?? copy.node;
   const write = shellQuote(`cat > /etc/pve/${configPath(copy.node, copy)}`);
-  return `put the saved config back with \`ssh root@${host} ${write} < ${shellQuote(record.savedConfig)}\``;
+  return `restore the saved config with \`ssh root@${host} ${write} < ${shellQuote(record.savedConfig)}\``;
 }
 
 function restoreAdvice({ guest: { name }, now }: GuestCase, { action, gates }: Decision): string {

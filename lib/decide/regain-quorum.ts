@@ -125,18 +125,18 @@ export function whyNotRegainQuorum(question: RegainQuorumInput): string | null {
   if (view === undefined || known === undefined || missingPeerOf(known) !== other)
     return `${node} was not alone when the cluster last had quorum`;
   if (alone.votes === 'two-node') return 'corosync is set to `two_node: 1`';
-  if (alone.votes === 'device') return 'the cluster has a third vote';
+  if (alone.votes === 'device') return 'the cluster has a QDevice';
   if (known.nodes.some(({ ip }) => ip !== null && machine.addresses.includes(ip)))
-    return 'this machine is one of the two nodes';
+    return 'ProxWarden runs on one of the two nodes';
   return (
     suspensionReason(question) ??
     whyPeerMayHaveRun(question, view, known) ??
     outdatedAutostartGuest(question) ??
     (canaryShortfall(inventory, observation, cluster, { state }) !== null ||
     canaryRatio(inventory, observation, cluster, { state }).total === 0
-      ? 'the canaries do not answer'
+      ? 'the canaries do not respond'
       : null) ??
-    (now < known.at - MAX_CLOCK_SKEW_MS ? 'the clock of this machine is wrong' : null)
+    (now < known.at - MAX_CLOCK_SKEW_MS ? 'the clock of the ProxWarden host is wrong' : null)
   );
 }
 
@@ -149,7 +149,7 @@ function suspensionReason({
   now,
 }: RegainQuorumInput): string | null {
   if (state.paused !== null) return `ProxWarden is ${pauseText(state.paused, now)}`;
-  if (inventory.standIn !== undefined) return 'the inventory is broken';
+  if (inventory.standIn !== undefined) return 'the inventory is invalid';
   const maintenances = [alone.node, alone.other].map((node) =>
     nodeInMaintenance({ state, observation, now }, { cluster, node }),
   );
@@ -174,21 +174,22 @@ function whyPeerMayHaveRun(
 ): string | null {
   const place = { cluster, node: other };
   const fences = fencesOf(inventory, place).filter(switchesPower);
-  if (fences.length === 0) return `${other} has no plug`;
+  if (fences.length === 0) return `${other} has no fence device`;
   if (unverifiedFences(state, `${cluster}/${other}`, fences).length > 0)
-    return `the plug of ${other} has never been seen to take it down`;
+    return `the plug of ${other} has never been seen to power off that node`;
   const power = combinedPower(inventory, view, other);
-  if (power !== 'off') return `the plug of ${other} ${power === 'on' ? 'says on' : 'does not say off'}`;
-  if (otherAnswers) return `something answers at the address of ${other}`;
+  if (power !== 'off')
+    return `the plug of ${other} ${power === 'on' ? 'reports power on' : 'does not report power off'}`;
+  if (otherAnswers) return `the address of ${other} responds`;
   if (combinedPower(inventory, view, node) === 'off')
-    return `the plug of ${node} says off, and it runs: the plugs may be swapped`;
-  if (otherOff === undefined) return `not every run since the last quorum has found ${other} off`;
+    return `the plug of ${node} reports power off although the node is running, so the plugs may be swapped`;
+  if (otherOff === undefined) return `${other} was not seen powered off in every run since the last quorum`;
   const gap = maxPollGapMs(inventory, cluster);
   if (otherOff.at <= now + MAX_CLOCK_SKEW_MS && now - otherOff.at <= gap) return null;
   const poll = { now, power, hasQuorum: false, gapMs: gap, upMs: machine.upMs, nodeUpMs };
   return trackPeerOff(otherOff, poll)?.at === now
-    ? `after a power cut it looks at the plug of ${other} once more, in the next run`
-    : `nobody has looked at the plug of ${other} since ${formatAgo(otherOff.at, now)}`;
+    ? `after a power outage, the next run must read the plug of ${other} again`
+    : `the plug of ${other} was last read ${formatAgo(otherOff.at, now)}`;
 }
 
 /**
@@ -208,7 +209,7 @@ function outdatedAutostartGuest({ inventory, state, cluster, alone }: RegainQuor
       (guest) => guest.mode !== 'off' && mayHaveVmid(guest, cluster, vmid),
     );
     if (!isCurrent && owner !== undefined)
-      return `${labelWithName(ref)} would start there, and ${owner.name} was last seen elsewhere`;
+      return `${labelWithName(ref)} would start, but ${owner.name} was last seen on another node`;
   }
   return null;
 }

@@ -12,7 +12,7 @@ import { knownOffline } from './health/verdict.ts';
 
 /** Within this time a restarted guest has stopped, started and responded, or it never will. */
 const RESTART_MAX_MS = 600_000;
-const WAIT_ADVICE = 'the next run goes on';
+const WAIT_ADVICE = 'wait for the next run';
 
 type RestartContext = Pick<DecideInput, 'observation' | 'state' | 'busy' | 'pendingCopies' | 'now'>;
 
@@ -49,7 +49,7 @@ export function serializeRestarts(decisions: readonly Decision[], context: Resta
     if (restarting !== null) return restarting;
     const first = unresponsive.find((other) => isDue(other) || (isMove && context.busy.has(other.container)));
     if (first !== undefined && hasErrorResponse(decision))
-      return `${first.container} comes first: ${decision.container} answers, with an error, and may only need ${first.container}`;
+      return `${first.container} is recovered first because ${decision.container} responds with an error and may depend on it`;
     return decision.kind === 'restart' && decision !== next && next !== undefined
       ? `${next.container} is restarted first`
       : null;
@@ -66,7 +66,7 @@ function restartInProgress({ state, busy, pendingCopies, now }: RestartContext):
     const at = state.containers[name]?.restartedAt ?? null;
     const isMoved = pendingCopies.some(({ container }) => container === name);
     if (at !== null && !isMoved && Math.abs(now - at) < RESTART_MAX_MS)
-      return `${name} was restarted ${formatAgo(at, now)}, and has not answered yet`;
+      return `${name} was restarted ${formatAgo(at, now)} and has not responded yet`;
   }
   return null;
 }

@@ -20,7 +20,7 @@ export function decideWithReusableCopy(input: GuestCase): FailoverOutcome {
     ...outcome,
     action: { ...action, kept },
     why: isReusable
-      ? `${outcome.why}; ${guestLabel(kept)} holds that backup already, so it is only started`
+      ? `${outcome.why}; ${guestLabel(kept)} was already restored from that backup, and only needs to be started`
       : outcome.why,
   };
 }

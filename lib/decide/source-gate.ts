@@ -23,7 +23,7 @@ export function sourceGate(
       alive: false,
       gate: pass(
         'source',
-        `${guestLabel(current)} on ${current.node} has no config, so it can't be backed up`,
+        `${guestLabel(current)} on ${current.node} has no config, so it cannot be backed up`,
       ),
     };
   const alive = isNodeOnline(view, current.node);
@@ -37,7 +37,7 @@ function onlineSourceGate({ guest, request, verdict }: GuestCase, view: ClusterV
   const { name } = guest;
   const where = `${guestLabel(current)} on ${current.node}`;
   if (sourceStoppedBy({ request, verdict }, view, current) !== undefined)
-    return pass('source', `${where} is stopped: it is backed up, and its copy is not started`);
+    return pass('source', `${where} is stopped; it will be backed up, and its copy kept stopped`);
   if (request?.mode === 'by-hand' && verdict.kind === 'healthy')
     return fail(
       'source',
@@ -47,10 +47,13 @@ function onlineSourceGate({ guest, request, verdict }: GuestCase, view: ClusterV
   if (request === undefined && guest.backup.beforeFailover === 'never')
     return fail(
       'source',
-      `${where} is on a living node, and beforeFailover: never rules out a fresh backup; only a person may choose an older one`,
-      `set backup.beforeFailover: when-source-alive, or name a backup: \`proxwarden failover ${name} --backup VOLID --accept-data-loss AGE\``,
+      `${where} is on an online node, but backup.beforeFailover: never forbids a fresh backup, and only an operator can choose an older one`,
+      `set backup.beforeFailover: when-source-alive, or choose a backup with \`proxwarden failover ${name} --backup VOLID --accept-data-loss AGE\``,
     );
-  return pass('source', `${where} is on a living node: it is stopped and backed up first`);
+  return pass(
+    'source',
+    `${current.node} is online, so ${guestLabel(current)} will be stopped and backed up first`,
+  );
 }
 
 /** How the guest was stopped, if a planned move finds it stopped and leaves it so. Undefined: the copy is started. */
@@ -73,14 +76,14 @@ function unreachableSourceGate(
   if (request?.mode === 'planned')
     return fail(
       'source',
-      `--planned needs the source alive, and ${node} does not answer`,
+      `a planned move requires an online source node, but ${node} does not respond`,
       `run \`proxwarden failover ${guest.name}\` without --planned`,
     );
   if (!view.standalone && view.nodes.find((n) => n.name === node)?.online === true)
     return fail(
       'source',
-      `node ${node} is in the cluster, but its API does not answer`,
+      `node ${node} is online in the cluster, but its API does not respond`,
       `restart pveproxy on ${node}, or ${powerOffAdvice(inventory, `${view.cluster}/${node}`)}`,
     );
-  return pass('source', `node ${node} is silent`);
+  return pass('source', `node ${node} does not respond`);
 }

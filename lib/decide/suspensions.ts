@@ -46,10 +46,10 @@ export function pauseText(paused: Suspension, now: number): string {
 export function suspensionEndText({ until, reason }: Suspension, now: number): string {
   const rest =
     until === null
-      ? 'until somebody ends it'
+      ? 'with no end time'
       : until > now
         ? `for another ${formatUntil(until, now)}`
-        : 'over with the next counting run';
+        : 'expired, ends with the next run that counts failures';
   return reason === '' ? rest : `${rest} (${reason})`;
 }
 
@@ -57,7 +57,7 @@ export function suspensionEndText({ until, reason }: Suspension, now: number): s
 export function pauseGate({ state, now }: Pick<SuspensionInput, 'state' | 'now'>): Gate | null {
   return state.paused === null
     ? null
-    : fail('pause', pauseText(state.paused, now), 'wait for its end, or `proxwarden unpause`');
+    : fail('pause', pauseText(state.paused, now), 'wait for the pause to end, or run `proxwarden unpause`');
 }
 
 /** The gate for a maintenance of the guest or its node; null: neither is in maintenance. */
@@ -67,8 +67,8 @@ export function maintenanceGate(input: SuspensionInput): Gate | null {
   if (own !== undefined)
     return fail(
       'maintenance',
-      `${container} is in maintenance by ${own.by}, ${suspensionEndText(own, now)}`,
-      `wait for its end, or \`proxwarden maintenance end ${container}\``,
+      `${container} is in maintenance (set by ${own.by}), ${suspensionEndText(own, now)}`,
+      `wait for the maintenance to end, or run \`proxwarden maintenance end ${container}\``,
     );
   const node = current === null ? null : nodeInMaintenance(input, current);
   if (current === null || node === null) return null;
@@ -77,7 +77,7 @@ export function maintenanceGate(input: SuspensionInput): Gate | null {
     'maintenance',
     node.why,
     isThere
-      ? `${node.flip}; \`proxwarden failover ${container} --planned\` moves it away while its node answers`
+      ? `${node.flip}; \`proxwarden failover ${container} --planned\` moves the guest while its node is online`
       : node.flip,
   );
 }
@@ -89,8 +89,8 @@ export function inventoryGate({ standIn }: Pick<Inventory, 'standIn'>, guest: st
     ? null
     : fail(
         'inventory',
-        `the inventory is broken, so ${guest} is only watched: ${why}`,
-        'mend the inventory: `proxwarden validate` says what is wrong',
+        `the inventory is invalid, so ${guest} is only monitored: ${why}`,
+        'run `proxwarden validate`, and fix the errors that it shows',
       );
 }
 
@@ -102,13 +102,13 @@ export function nodeInMaintenance(
   const message = state.maintenance[`${cluster}/${node}`];
   if (message !== undefined)
     return {
-      why: `node ${node} is in maintenance by ${message.by}, ${suspensionEndText(message, now)}`,
-      flip: `wait for its end, or \`proxwarden maintenance end --node ${node}\``,
+      why: `node ${node} is in maintenance (set by ${message.by}), ${suspensionEndText(message, now)}`,
+      flip: `wait for the maintenance to end, or run \`proxwarden maintenance end --node ${node}\``,
     };
   return observation.clusters[cluster]?.nodes.find((n) => n.name === node)?.maintenance === true
     ? {
-        why: `Proxmox VE has node ${node} in maintenance mode`,
-        flip: `\`ha-manager crm-command node-maintenance disable ${node}\` ends it`,
+        why: `node ${node} is in Proxmox VE maintenance mode`,
+        flip: `run \`ha-manager crm-command node-maintenance disable ${node}\` to end the maintenance`,
       }
     : null;
 }
@@ -134,7 +134,8 @@ export function suspensionGate(
 export function fenceMaintenanceGate(input: NodeSuspensionInput, places: readonly string[]): Gate | null {
   for (const place of places) {
     const found = nodeInMaintenance(input, parseNodeKey(place));
-    if (found !== null) return fail('maintenance', `${found.why}: it is not powered off`, found.flip);
+    if (found !== null)
+      return fail('maintenance', `${found.why}, so the node will not be fenced`, found.flip);
   }
   return null;
 }
@@ -162,7 +163,7 @@ export function endExpiredSuspensions(
     endPause(state);
     ended.push({
       container: null,
-      text: `the pause by ${paused.by} is over: ProxWarden acts again`,
+      text: `the pause set by ${paused.by} has ended; ProxWarden is active again`,
     });
   }
   for (const [key, brake] of Object.entries(state.maintenance)) {
@@ -175,8 +176,8 @@ export function endExpiredSuspensions(
       container,
       text:
         gone === null
-          ? `the maintenance of ${what} by ${brake.by} is over`
-          : `the maintenance of ${what} by ${brake.by} is cleared: ${gone}`,
+          ? `the maintenance of ${what} (set by ${brake.by}) has ended`
+          : `the maintenance of ${what} (set by ${brake.by}) was cleared because ${gone}`,
     });
   }
   // A suspect fence also suspends action, although no operator requested that.
@@ -191,13 +192,12 @@ function isExpired({ until }: Suspension, now: number): boolean {
 
 function whyTargetIsGone(key: string, inventory: Inventory, observation: Observation): string | null {
   if (!key.includes('/'))
-    return Object.hasOwn(inventory.guests, key) ? null : 'it is not in the inventory any more';
+    return Object.hasOwn(inventory.guests, key) ? null : 'the guest is no longer in the inventory';
   const { cluster, node } = parseNodeKey(key);
-  if (!Object.hasOwn(inventory.clusters, cluster))
-    return `cluster ${cluster} is not in the inventory any more`;
+  if (!Object.hasOwn(inventory.clusters, cluster)) return `cluster ${cluster} is no longer in the inventory`;
   const view = observation.clusters[cluster];
   if (view === undefined || view.via === null || view.nodes.some((n) => n.name === node)) return null;
-  return `there is no such node in cluster ${cluster} any more`;
+  return `the node is no longer in cluster ${cluster}`;
 }
 
 /** Ends the pause and resets the counts of all guests. */

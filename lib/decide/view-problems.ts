@@ -9,8 +9,7 @@ import { clusterSuffix } from '../model/fragments.ts';
 
 const POWER_ON_ADVICE = 'power on the nodes that do not respond, or check their network';
 /** A two-node cluster can continue without the failed node. Conditions apply, so this refers to the runbook. */
-const TWO_NODE_ADVICE =
-  '. If the other node has failed for good, see .github/RUNBOOK.md, “One of two nodes is dead”';
+const TWO_NODE_ADVICE = '. If the other node has failed permanently, see docs/two-nodes.md';
 
 /** `sight`: a cluster is wholly or partly unreachable; `fault`: ProxWarden itself has failed at something. */
 export interface PollProblem {
@@ -98,7 +97,7 @@ export function endpointProblems(observation: Observation): string[] {
       ? []
       : view.endpoints
           .filter((e) => !e.ok)
-          .map((e) => withClusterPrefix(view, e.error ?? `${e.endpoint} does not answer`)),
+          .map((e) => withClusterPrefix(view, e.error ?? `${e.endpoint} does not respond`)),
   );
 }
 

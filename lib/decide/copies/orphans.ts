@@ -58,21 +58,21 @@ export interface OrphanStopInput {
 export function orphanStopProblem({ guest, orphan, view, copies, way }: OrphanStopInput): string | null {
   const { node, vmid } = orphan;
   const { current, pending, problems } = copies;
-  if (guest.mode !== 'protect') return `${guest.name} is mode: ${guest.mode}, which never acts`;
-  if (view.via === null || !view.quorate) return 'no node with quorum answers';
+  if (guest.mode !== 'protect') return `${guest.name} has mode: ${guest.mode}, which allows no action`;
+  if (view.via === null || !view.quorate) return 'no node with quorum responds';
   const at = view.nodes.find((n) => n.name === node);
-  if (at?.online !== true || at.apiAnswers !== true) return `${node} is not in the cluster again`;
-  if (way === 'stop' && orphan.type === 'qemu') return 'lxc-stop ends containers only';
+  if (at?.online !== true || at.apiAnswers !== true) return `${node} has not rejoined the cluster`;
+  if (way === 'stop' && orphan.type === 'qemu') return 'lxc-stop cannot stop a VM';
   if (problems.length > 0) return problems.join('; ');
-  if (pending.length > 0) return 'a copy is being made';
+  if (pending.length > 0) return 'a copy is being created';
   if (current === null || current.epoch === 0)
-    return `no copy of ${guest.name} has taken over from it, so it may be the only one with its data`;
+    return `no copy of ${guest.name} has replaced the orphan, which may have the only current data`;
   const holder = view.guests.find((g) => g.vmid === vmid);
   const ours = [current, ...copies.superseded].some(
     (i) => i.cluster === view.cluster && i.node === holder?.node && i.vmid === vmid,
   );
   if (!ours)
-    return `no node has a config of ${guestLabel(orphan)} that is ours, so it may be the only one with its data`;
+    return `no node has a ProxWarden-managed config of ${guestLabel(orphan)}, so the orphan may have the only current data`;
   return way === 'reboot' ? rebootProblem(orphan, view) : null;
 }
 
@@ -83,19 +83,19 @@ function rebootProblem({ node, vmid }: Orphan, { nodes, guests, standalone }: Cl
     (id) => id !== vmid && !beside.some((g) => g.vmid === id),
   );
   if (beside.length > 0 || more.length > 0)
-    return `other guests run on ${node}, and a reboot would end them: ${[...beside.map(guestLabel), ...more.map(String)].join(', ')}`;
+    return `a reboot of ${node} would stop other guests (${[...beside.map(guestLabel), ...more.map(String)].join(', ')})`;
   // A stopped guest may still be in use: it may be being restored, backed up or moved right now.
   const locked = guests.find((g) => g.node === node && g.lock !== null);
   if (locked !== undefined)
-    return `${guestLabel(locked)} on ${node} is locked (${locked.lock ?? ''}), and a reboot would end what is at work on it`;
+    return `${guestLabel(locked)} on ${node} is locked (${locked.lock ?? ''}), and a reboot would interrupt its task`;
   const left = nodes.filter((n) => n.online && n.name !== node).length;
-  return standalone || left * 2 > nodes.length ? null : `without ${node} the others would have no quorum`;
+  return standalone || left * 2 > nodes.length ? null : `without ${node} the cluster would lose quorum`;
 }
 
-/** Names the orphan and the copy that it runs beside: `CT 101 runs on pve1 without a config there (netstat)`. */
+/** Names the orphan and the copy that it runs beside: `CT 101 is running on pve1 without a config…`. */
 export function orphanText({ node, vmid, type }: Orphan, { current }: Pick<Copies, 'current'>): string {
-  const beside = current === null ? '' : `, beside ${copyName(current)}`;
-  return `${guestLabel({ vmid, type })} runs on ${node} without a config there (netstat)${beside}`;
+  const beside = current === null ? '' : `, in addition to ${copyName(current)}`;
+  return `${guestLabel({ vmid, type })} is running on ${node} without a config (seen in netstat)${beside}`;
 }
 
 /**
@@ -104,8 +104,8 @@ export function orphanText({ node, vmid, type }: Orphan, { current }: Pick<Copie
  */
 export function orphanAdvice(orphan: Orphan, { current }: Pick<Copies, 'current'>): string {
   return current === null
-    ? `look with \`${guestCommand(orphan, 'config')}\` on ${orphan.node}; if it has one, the token lacks VM.Audit on /vms`
-    : `on ${orphan.node}, \`${stopOrphanCommand(orphan)}\``;
+    ? `run \`${guestCommand(orphan, 'config')}\` on ${orphan.node}; if the config exists, the token lacks VM.Audit on /vms`
+    : `run \`${stopOrphanCommand(orphan)}\` on ${orphan.node}`;
 }
 
 /** The command for root on the orphan's node. Without a config, neither `pct` nor `qm` knows the guest. */

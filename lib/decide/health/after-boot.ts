@@ -29,6 +29,6 @@ export function startAfterBootReason(
   const bootedAt = view.at - node.uptimeSeconds * 1000;
   const used = Math.max(detail.lastTask?.endedAt ?? 0, record.lastHealthyAt ?? 0);
   return used < bootedAt && detail.starting === undefined
-    ? `${current.node} has booted, and ${guestLabel(current)} is started there (autostart: proxwarden)`
+    ? `start ${guestLabel(current)} on ${current.node} because the node has booted (autostart: proxwarden)`
     : null;
 }

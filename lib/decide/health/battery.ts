@@ -27,7 +27,7 @@ export function withLastUpsState(
     return {
       ...result,
       onBattery: true,
-      reason: `on battery, as it said ${formatAgo(at, now)}; ${result.reason} since`,
+      reason: `on battery (last reported ${formatAgo(at, now)}; now ${result.reason})`,
     };
   });
 }

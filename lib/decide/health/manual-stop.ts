@@ -51,7 +51,7 @@ export function manualStopReason(
   if (detail === undefined ? listed === 'running' : detail.status !== 'stopped') return null;
   const task = detail?.lastTask ?? lastListedTask(view, node, vmid);
   if (detail?.lock === 'suspended')
-    return isTask(task, 'suspend') ? `hibernated by ${task.user}` : 'it is hibernated';
+    return isTask(task, 'suspend') ? `hibernated by ${task.user}` : 'hibernated';
   // A copy that ProxWarden itself stopped (its checks never passed) counts as down, whatever the task log shows.
   if (task !== null && (!isStopTask(task) || task.ours === true)) return null;
   if (task?.forBackup === true) return null;
@@ -65,17 +65,16 @@ export function manualStopReason(
     return null;
   // A manual stop is recorded, and there has been no start since.
   if (remembered !== null)
-    return detail === undefined ? `${remembered}; ${node} can't be asked now` : remembered;
+    return detail === undefined ? `${remembered}; ${node} cannot be queried now` : remembered;
   const entry = isGuardInPlace(view, node, vmid)
     ? undefined
     : view.ha.find((e) => isHaSidOf(e.sid, current.vmid));
   const wanted = entry === undefined || hasGuardComment(entry) ? undefined : entry.state;
-  if (wanted === 'stopped' || wanted === 'disabled')
-    return `the HA manager has been told to keep it ${wanted}`;
+  if (wanted === 'stopped' || wanted === 'disabled') return `its requested HA state is ${wanted}`;
   if (task === null) return stopBeforeMove(observation, current);
   if (!task.ok) return null;
   if (stoppedWithNode(task, { kept, view, node, now: observation.at })) return null;
-  return `stopped by ${task.user} (${task.type})${detail === undefined ? ` before ${node} fell silent` : ''}`;
+  return `stopped by ${task.user} (${task.type})${detail === undefined ? ` before ${node} stopped responding` : ''}`;
 }
 
 /** Who stopped the guest before it was moved, for a copy that was never started here. */
@@ -84,6 +83,6 @@ function stopBeforeMove(observation: Observation, current: Copy): string | null 
     (l) => l.vmid === current.vmid && l.node === current.node,
   )?.line;
   return line?.stopped === 'by-hand' && line.epoch === current.epoch
-    ? `stopped by hand before ${line.operation} moved it to ${current.node}`
+    ? `stopped manually before ${line.operation} moved it to ${current.node}`
     : null;
 }

@@ -55,7 +55,7 @@ export function slowPollingWarning(
   const [wished, real] = [intervalMs, everyMs].map((ms) =>
     formatDuration(Math.max(failureThreshold * ms, nodeGraceMs)),
   );
-  return `${name} has \`interval: ${formatDuration(intervalMs).replace(' ', '')}\`, and a run comes every ${formatDuration(everyMs)}: its death is noticed after ${real}, not ${wished}`;
+  return `${name} has \`interval: ${formatDuration(intervalMs).replace(' ', '')}\`, but ProxWarden runs only every ${formatDuration(everyMs)}, so a failure is detected after ${real} instead of ${wished}`;
 }
 
 /** Why the guest's failure count can never reach its threshold, and what to do; null: it can. */
@@ -63,7 +63,7 @@ export function rarePollingProblem(guest: PollSettings, runs: readonly number[])
   const last = gaps(runs).slice(-2);
   const lifetimeMs = countLifetimeMs(guest, runs);
   if (guest.failureThreshold < 2 || last.length < 2 || last.some((gap) => gap <= lifetimeMs)) return null;
-  return `check-and-failover runs every ${formatDuration(Math.min(...last))}, and failures further apart than ${formatDuration(lifetimeMs)} are not counted together: ${guest.failureThreshold} in a row are never reached, and nothing is failed over; let it run every minute (\`proxwarden install\`)`;
+  return `no failover can start because check-and-failover runs only every ${formatDuration(Math.min(...last))}, and the ${guest.failureThreshold} required failures must be at most ${formatDuration(lifetimeMs)} apart; schedule it every minute (\`proxwarden install\`)`;
 }
 
 function gaps(runs: readonly number[]): number[] {

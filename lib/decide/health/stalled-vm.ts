@@ -12,8 +12,8 @@ export function stallReason(observation: Observation, current: Copy | null): str
   const detail = current === null ? undefined : detailOfCopy(observation, current);
   if (detail?.standstill === undefined) return null;
   return detail.standstill === 'no-room'
-    ? `${guestLabel(detail)} stands still, since ${fullStorageText(detail)} on ${detail.node} has no room left`
-    : `the QEMU of ${guestLabel(detail)} does not answer`;
+    ? `${guestLabel(detail)} is paused because ${fullStorageText(detail)} on ${detail.node} is full`
+    : `the QEMU process of ${guestLabel(detail)} does not respond`;
 }
 
 /** If there are several storages, it is not known which one is full. */

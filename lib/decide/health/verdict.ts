@@ -109,9 +109,9 @@ function signOfLife(inventory: Inventory, observation: Observation, cluster: str
   const view = observation.clusters[cluster];
   if (view === undefined || !isUnreachableStandalone(view)) return null;
   for (const { name, ip, pingAnswers } of view.nodes) {
-    if (pingAnswers === true) return `${ip ?? 'its address'} answers a ping`;
+    if (pingAnswers === true) return `${ip ?? 'its address'} responds to ping`;
     const guest = respondingGuestOn({ inventory, observation }, view, name);
-    if (guest !== null) return `${guest.container} on it answers (${guest.probe})`;
+    if (guest !== null) return `${guest.container} on that node responds (${guest.probe})`;
   }
   return null;
 }
@@ -203,7 +203,7 @@ function intentionalStopVerdict(
     return { kind: 'stopped-by-hand', reason: stopped };
   if (until === null) return null;
   const grace = formatDuration(guest.rebootGraceMs);
-  const reason = `${node} was shut down or rebooted on purpose: not counted for ${grace} (rebootGrace)`;
+  const reason = `${node} was shut down or rebooted intentionally; failures are ignored for ${grace} (rebootGrace)`;
   return { kind: 'stopped-by-hand', reason, until };
 }
 
@@ -219,10 +219,13 @@ export function verdictOf(
   known: VerdictState,
 ): Verdict {
   const probes = observation.probes[guest.name];
-  if (probes === undefined) return { kind: 'inconclusive', reason: 'it was not probed in this run' };
+  if (probes === undefined) return { kind: 'inconclusive', reason: 'not checked in this run' };
   // Whatever passes the checks then is an older copy, or one that no config names.
   if (current !== null && outdatedCopy(observation, current) !== undefined)
-    return { kind: 'unhealthy', reason: `the cluster's configs lack its current copy, ${copyName(current)}` };
+    return {
+      kind: 'unhealthy',
+      reason: `the cluster has no config for the current copy, ${copyName(current)}`,
+    };
   if (probesPass(guest, probes)) return { kind: 'healthy', reason: passReason(guest, probes) };
   const run = runOf();
   const still = stallReason(observation, current);
@@ -233,19 +236,19 @@ export function verdictOf(
   const offline = current !== null && knownOffline(observation, cluster, current.node);
   const seen = view?.via != null && (view.quorate || offline);
   if (view === undefined || !(seen || isUnreachableStandalone(view)))
-    return doubted(failed, `no node with quorum answers in cluster ${cluster}`);
+    return doubted(failed, `no node with quorum responds in cluster ${cluster}`);
   const disagree = endpointDisagreement(view, current?.node);
   if (disagree !== null) return doubted(failed, disagree);
   const lost = isCheckedViaInternet(guest, probes) ? run.lostOutside : run.lost;
   if (lost !== null)
     return doubted(
       failed,
-      `only ${lost.count} of ${lost.total} canaries answer: the runner's own network is in doubt`,
+      `only ${lost.count} of ${lost.total} canaries respond, so the ProxWarden host may have a network problem`,
     );
   if (current === null)
     return {
       kind: 'inconclusive',
-      reason: `${failed}, and vmid ${guest.vmid} is not in cluster ${guest.cluster}`,
+      reason: `${failed}, and vmid ${guest.vmid} was not found in cluster ${guest.cluster}`,
     };
   if (isUnreachableStandalone(view)) {
     const doubt = whySilenceIsInconclusive(failed, run);
@@ -255,19 +258,19 @@ export function verdictOf(
   if (manual !== null) return manual;
   if (!offline) {
     if (isStopped(observation, current))
-      return { kind: 'unhealthy', reason: `it is stopped on ${current.node} (${failed})` };
+      return { kind: 'unhealthy', reason: `stopped on ${current.node} (${failed})` };
     if (!probesFail(guest, probes))
-      return { kind: 'inconclusive', reason: `${failed}: that says nothing of the service` };
+      return { kind: 'inconclusive', reason: `${failed}, so the state of the service is unknown` };
     const isFull = detailOfCopy(observation, current)?.standstill === 'no-room';
     if (run.massFailure && !isFull && !run.byThemselves.has(guest.name))
       return doubted(
         failed,
-        `so do ${run.onLiveNodes.count} of ${run.onLiveNodes.total} services on live nodes: more likely the runner's trouble`,
+        `${run.onLiveNodes.count} of ${run.onLiveNodes.total} services on online nodes are failing, so the problem is probably at the ProxWarden host`,
       );
     return { kind: 'unhealthy', reason: failed };
   }
   if (isUnreachableStandalone(view))
-    return { kind: 'unhealthy', reason: `stand-alone node ${current.node} is silent; ${failed}` };
+    return { kind: 'unhealthy', reason: `stand-alone node ${current.node} does not respond; ${failed}` };
   const reason = `node ${current.node} is offline; ${failed}`;
   return { kind: 'unhealthy', reason, [INTERNAL]: { offlineNode: current.node } };
 }
@@ -281,12 +284,12 @@ function whySilenceIsInconclusive(
   failed: string,
   { hasCanaries, answers }: HostNetworkHealth,
 ): Verdict | null {
-  if (answers != null) return doubted(`${failed}, and the API of its node is silent`, answers);
+  if (answers != null) return doubted(`${failed}, and the API of its node does not respond`, answers);
   return hasCanaries
     ? null
     : doubted(
-        `${failed}, and its node is silent`,
-        "there is no canary to vouch for the runner's own network",
+        `${failed}, and its node does not respond`,
+        'no canary is configured to verify the network of the ProxWarden host',
       );
 }
 
@@ -294,13 +297,13 @@ function passReason(guest: ProtectedGuest, probes: readonly ProbeResult[]): stri
   if (hasOnlyStatusCheck(guest)) return STATUS_ONLY_TEXT;
   const slowest = Math.max(...probes.map((p) => p.latencyMs ?? 0));
   const bad = probes.filter((p) => !p.ok).length;
-  return `${probes.length - bad} of ${probes.length} probes pass${latencySuffix(Math.round(slowest))}`;
+  return `${probes.length - bad} of ${probes.length} checks pass${latencySuffix(Math.round(slowest))}`;
 }
 
 function failReason(guest: ProtectedGuest, probes: readonly ProbeResult[]): string {
   const bad = probes.filter((p) => !p.ok);
   const first = bad.find((p) => p.unknown !== true) ?? bad[0];
-  if (first === undefined) return guest.checks.length === 0 ? 'it has no checks' : 'no probe was run';
+  if (first === undefined) return guest.checks.length === 0 ? 'no checks are configured' : 'no check was run';
   const more = bad.length > 1 ? ` (and ${bad.length - 1} more)` : '';
   return `${first.probe}: ${first.reason}${more}`;
 }

@@ -45,7 +45,7 @@ export function bootGate(input: BootInput): Gate | null {
       : `wait, or run \`proxwarden failover ${guest.name}\``;
   return waitGate(
     'boot',
-    `${found.what}: it gets ${formatDuration(guest.rebootGraceMs)} (rebootGrace)`,
+    `${found.what}; the grace period is ${formatDuration(guest.rebootGraceMs)} (rebootGrace)`,
     flip,
   );
 }
@@ -76,7 +76,10 @@ function bootingNode(
   );
   return since === undefined || seenAt >= since || off !== null
     ? null
-    : { what: `the rest has booted ${formatAgo(since, now)}, and ${node} may still be booting`, since };
+    : {
+        what: `the rest of the cluster booted ${formatAgo(since, now)}, and ${node} may still be booting`,
+        since,
+      };
 }
 
 /**
@@ -86,19 +89,19 @@ function bootingService({ record, now }: BootInput, view: ClusterView, current: 
   const node = view.nodes.find(({ name }) => name === current.node);
   const since = node === undefined ? -Infinity : bootedAt(view, node);
   if ((record.lastHealthyAt ?? -Infinity) >= since) return null;
-  const booted = `${current.node} has booted ${formatAgo(since, now)}`;
+  const booted = `${current.node} booted ${formatAgo(since, now)}`;
   const detail = detailOf(view, current);
   if (detail?.status === 'running')
-    return { what: `${booted}, and what runs in ${guestLabel(current)} may still be starting`, since };
+    return { what: `${booted}, and the services in ${guestLabel(current)} may still be starting`, since };
   if (detail?.status !== 'stopped') return null;
   const startalls = (view.powerTasks ?? []).filter(
     ({ node: on, type, startedAt }) =>
       on === current.node && type === 'startall' && startedAt >= since - MAX_CLOCK_SKEW_MS,
   );
   if (startalls.some(({ endedAt }) => endedAt === null))
-    return { what: `${booted}, and it is still starting its guests`, since };
+    return { what: `${booted} and is still starting its guests`, since };
   return detail.onboot && startalls.length === 0 && now - since < ONBOOT_DELAY_MAX_MS
-    ? { what: `${booted}, and has not begun to start its guests`, since }
+    ? { what: `${booted} and has not started its guests yet`, since }
     : null;
 }
 

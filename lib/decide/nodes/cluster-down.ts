@@ -37,20 +37,18 @@ export function clusterDownAlert(
     return at === null ? [] : [{ name, at }];
   });
   const others = nodes.flatMap(({ name }) => (off.some((fenced) => fenced.name === name) ? [] : [name]));
-  const switched = off.map(
-    ({ name, at }) => `; ProxWarden has switched ${name} off ${formatAgo(at, observation.at)}`,
-  );
+  const switched = off.map(({ name, at }) => `; ProxWarden fenced ${name} ${formatAgo(at, observation.at)}`);
   const [first] = off;
-  const text = `none of its nodes answers (${listed(nodes.map(({ name }) => name))}), but the canaries do${switched.join('')}`;
+  const text = `none of its nodes responds (${listed(nodes.map(({ name }) => name))}), but the canaries do${switched.join('')}`;
   if (first === undefined) {
     const canReadPower = nodes.some(({ name }) =>
       fencesOf(inventory, { cluster, node: name }).some(switchesPower),
     );
-    const how = canReadPower ? ': `proxwarden fence status`' : '';
-    return { text, next: `see which of them have power${how}; then see to their switch` };
+    const how = canReadPower ? ' (`proxwarden fence status`)' : '';
+    return { text, next: `check which nodes have power${how}, then check their network switch` };
   }
   const power = powerOnAdvice(inventory, { cluster, node: first.name }, first.name);
-  const see = `see to the power and the switch of ${listed(others)}`;
+  const see = `check the power and the network switch of ${listed(others)}`;
   // The node that was switched off has the oldest configs, so it boots last.
   return { text, next: others.length === 0 ? power : `${see}; after the boot has finished, ${power}` };
 }

@@ -40,10 +40,11 @@ export function confirmationStatus(
   });
   // The confirmation refers to an earlier outage: a node that was seen since may be running now, even if partitioned.
   if ((lastSeenOnline[place] ?? 0) > confirmation.at + MEMBERSHIP_LAG_MS)
-    return verdict(0, 'the node has been seen since');
-  if (age <= -MEMBERSHIP_LAG_MS) return verdict(0, 'it is from the future: the clock was set back');
-  if (age >= manual.validMs) return verdict(0, 'its time is over');
+    return verdict(0, 'the node has been online since then');
+  if (age <= -MEMBERSHIP_LAG_MS)
+    return verdict(0, 'the confirmation is dated in the future because the clock was set back');
+  if (age >= manual.validMs) return verdict(0, 'the confirmation has expired');
   const others = nodesToConfirmTogether({ takesDown }, place);
-  if (others.length > 0) return verdict(0, `it counts once ${others.join(' and ')} is said to be off, too`);
+  if (others.length > 0) return verdict(0, `a confirmation for ${others.join(' and ')} is also required`);
   return verdict(manual.validMs - age, '');
 }

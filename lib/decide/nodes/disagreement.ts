@@ -12,11 +12,11 @@ export function endpointDisagreement(view: ClusterView, node?: string): string |
   const [first, ...others] = quorate;
   const differing = others.find((e) => !sameNames(e.online, first?.online ?? []));
   if (first !== undefined && differing !== undefined)
-    return `the views of cluster ${view.cluster} disagree: ${membershipText(first)}, ${membershipText(differing)}`;
+    return `the nodes of cluster ${view.cluster} disagree (${membershipText(first)}; ${membershipText(differing)})`;
   const seen = view.nodes.find((n) => n.name === node);
   if (node === undefined || !view.quorate || seen?.online !== false) return null;
   return seen.apiAnswers === true || view.endpoints.some((e) => e.ok && e.node === node)
-    ? `the views of cluster ${view.cluster} disagree: the others say that ${node} is offline, and its own API answers`
+    ? `cluster ${view.cluster} reports ${node} as offline although its API responds`
     : null;
 }
 

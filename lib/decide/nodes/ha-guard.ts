@@ -142,27 +142,30 @@ export interface GuardObstacle {
 
 /** Why no guard can keep an original on a failed node stopped; null: an effective guard can be created. */
 export function guardObstacle(view: ClusterView, original: Copy): GuardObstacle | null {
-  if (view.standalone) return { why: 'a stand-alone node has no HA manager elsewhere', fix: null };
-  if (view.via === null) return { why: `cluster ${view.cluster} can't be reached`, fix: moreEndpoints(view) };
+  if (view.standalone) return { why: 'a stand-alone node has no HA manager', fix: null };
+  if (view.via === null) return { why: `cluster ${view.cluster} is unreachable`, fix: moreEndpoints(view) };
   if (!isGuardEnforced(view)) return untestedVersionObstacle(versionsOf(view));
   if (view.haProblem !== undefined)
-    return { why: view.haProblem, fix: 'the token needs Sys.Audit on /, and a node that answers' };
+    return { why: view.haProblem, fix: 'check that a node responds and that the token has Sys.Audit on /' };
   if (view.haIgnoresEntries === true)
     return {
-      why: 'HA is disarmed with resource-mode=ignore, so no guard keeps anything down',
-      fix: 'arm HA on a node: `pvesh create /cluster/ha/status/arm-ha`',
+      why: 'HA is disarmed with resource-mode=ignore, so an autostart block has no effect',
+      fix: 'run `pvesh create /cluster/ha/status/arm-ha` on a node to arm HA',
     };
   const sid = haSid(original);
   const entry = view.ha.find((e) => e.sid === sid);
   if (entry !== undefined && !isIncomplete(entry))
     return {
-      why: `there is an HA entry ${sid} (${entry.state}) that isn't ours`,
-      fix: `remove it on a node: \`ha-manager remove ${sid}\``,
+      why: `the HA entry ${sid} (${entry.state}) was not created by ProxWarden`,
+      fix: `run \`ha-manager remove ${sid}\` on a node`,
     };
-  const fix = 'give the token Sys.Console on / (propagate=0)';
-  if (view.mayGuard === false) return { why: 'the token may not write HA entries', fix };
+  const fix = 'grant the token Sys.Console on / (propagate=0)';
+  if (view.mayGuard === false) return { why: 'the token lacks the privilege to create HA entries', fix };
   if (view.mayGuard === null)
-    return { why: 'it is not known whether the token may write HA entries', fix: 'the next run asks again' };
+    return {
+      why: "the token's privilege to create HA entries could not be checked",
+      fix: 'wait for the next run',
+    };
   return null;
 }
 
@@ -178,11 +181,11 @@ function untestedVersionObstacle(versions: readonly string[]): GuardObstacle {
   const [only, second] = versions;
   const where =
     only === undefined
-      ? 'an unknown Proxmox VE'
+      ? 'an unknown version of Proxmox VE'
       : second === undefined
         ? `Proxmox VE ${only}`
-        : `a cluster that runs Proxmox VE ${versions.join(' and ')} side by side`;
-  return { why: `the HA guard has not been measured on ${where}`, fix: null };
+        : `a cluster that mixes Proxmox VE ${versions.join(' and ')}`;
+  return { why: `the autostart block has not been tested on ${where}`, fix: null };
 }
 
 /** The entry is ours, but a run was killed while creating the guard, or the rule was removed. */

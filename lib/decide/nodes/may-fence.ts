@@ -26,7 +26,7 @@ export function whyNotFence(
   name: string,
 ): string | null {
   const drivers = fencesOf(inventory, { cluster: view.cluster, node: name }).filter(switchesPower);
-  if (drivers.length === 0) return `${name} has no fence`;
+  if (drivers.length === 0) return `${name} has no fence device`;
   const node = view.nodes.find((n) => n.name === name);
   // With two nodes, the surviving node's report replaces the cluster's, under stricter conditions.
   const alone = view.leftAlone?.other === name;
@@ -34,26 +34,26 @@ export function whyNotFence(
   const paired = view.standalone && isPaired(cluster) ? cluster : null;
   const hasObserver = paired !== null || (!view.standalone && (view.quorate || alone));
   if (!hasObserver || node?.online !== false)
-    return `no node with quorum calls ${name} offline, so it is not powered off`;
+    return `no node with quorum reports ${name} as offline, so it will not be fenced`;
   if (view.runnerOnOne === true)
-    return `this machine is the other one of two nodes, and without a QDevice neither may power off the other, so ${name} is not powered off`;
+    return `ProxWarden runs on the other node of a two-node cluster without a QDevice, so ${name} will not be fenced`;
   const not = alone ? whyNotContinueAlone(view, { inventory, observation, state }) : null;
-  if (not !== null) return `${not.why}, so ${name} is not powered off`;
+  if (not !== null) return `${not.why}, so ${name} will not be fenced`;
   if (node.apiAnswers !== false || view.endpoints.some((e) => e.ok && e.node === name))
-    return `the API of ${name} answers, so it is not powered off`;
+    return `the API of ${name} responds, so the node will not be fenced`;
   const split = endpointDisagreement(view);
-  if (split !== null) return `${split}, so ${name} is not powered off`;
+  if (split !== null) return `${split}, so ${name} will not be fenced`;
   if (node.pingAnswers === true)
-    return `${name} answers a ping (${node.ip ?? 'its own address'}), so it is not powered off`;
+    return `${name} responds to ping (${node.ip ?? 'its own address'}), so it will not be fenced`;
   const responding = respondingGuestOn({ inventory, observation }, view, name);
   if (responding !== null)
-    return `${responding.container} on ${name} answers (${responding.probe}), so ${name} is not powered off`;
+    return `${responding.container} on ${name} responds (${responding.probe}), so ${name} will not be fenced`;
   // The proof gives the reason.
-  if (fenceDoubt(state, view, name) !== null) return `${name} is not powered off by itself`;
+  if (fenceDoubt(state, view, name) !== null) return `${name} will not be fenced automatically`;
   const alarm = wrongPlugAlarm(state, view);
   const why =
     alarm ?? (paired === null ? null : whyPairCannotFence({ inventory, observation, state }, paired, view));
-  return why === null ? null : `${why}, so ${name} is not powered off`;
+  return why === null ? null : `${why}, so ${name} will not be fenced`;
 }
 
 /**
@@ -85,5 +85,5 @@ export function fenceBackoffReason(
   const waitMs = last.at + pauseMs - now;
   // A clock that was set back must not make the pause longer.
   if (waitMs <= 0 || waitMs > pauseMs) return null;
-  return `its fence has failed in ${failed} runs; ProxWarden tries it again in ${formatDuration(waitMs)}`;
+  return `fencing has failed in ${failed} runs; next attempt in ${formatDuration(waitMs)}`;
 }

@@ -64,7 +64,7 @@ export function plugProblem(cluster: PairedCluster, check: PairCheck | undefined
   const { node, plugsRestoreLastState } = cluster.pair;
   const read = check?.plugs.join() === plugFingerprints(cluster).join() ? check : undefined;
   if (read !== undefined && read.powerOnSettings.length > 0)
-    return `the plug of ${node} switches on after a power cut (${listed(read.powerOnSettings)})`;
+    return `the plug of ${node} powers on after a power outage (${listed(read.powerOnSettings)})`;
   return plugsRestoreLastState || read?.staysOff === true
     ? null
     : `the plug of ${node} is not known to restore its last state (pair.plugsRestoreLastState)`;
@@ -85,7 +85,7 @@ export function whyPairCannotFence(
   const { inventory, observation, state } = input;
   const { node, peer } = cluster.pair;
   const { pair } = view;
-  if (pair === undefined) return `${node} is not known as a stand-alone node that is silent`;
+  if (pair === undefined) return `${node} is not known to be an unreachable stand-alone node`;
   if (inventory.standIn !== undefined) return 'the inventory is invalid';
   const check = state.pairChecks?.[memberKey(cluster)];
   if (check === undefined || state.pairChecks?.[peerKey(cluster)] === undefined)
@@ -100,13 +100,13 @@ export function whyPairCannotFence(
   if (pair.isHostOnPair) return `ProxWarden runs on ${node} or ${peer.node}`;
   if (!outsideCanaryResponds(input, cluster)) return `no canary outside of ${node} and ${peer.node} responds`;
   if (unverifiedFences(state, memberKey(cluster), fencesOf(inventory, memberOf(cluster))).length > 0)
-    return `the plug of ${node} has not been rehearsed (\`proxwarden rehearse ${memberKey(cluster)}\`, once it is back)`;
+    return `the plug of ${node} has not been rehearsed (\`proxwarden rehearse ${memberKey(cluster)}\`, once the node is back online)`;
   if (pair.plugProblem !== null) return pair.plugProblem;
   const peerFence = state.fenced[peerKey(cluster)];
   if (peerFence !== undefined && (state.lastSeenOnline[peerKey(cluster)] ?? 0) <= peerFence.at)
-    return `${peer.node} has been fenced, and both nodes are never fenced`;
+    return `${peer.node} is already fenced, and ProxWarden never fences both nodes`;
   return pair.witness === undefined
-    ? `${peer.node} has not been asked about ${node}`
+    ? `${peer.node} has not been asked whether it reaches ${node}`
     : witnessObjection(view);
 }
 
@@ -115,8 +115,8 @@ export function witnessObjection({ pair }: Pick<ClusterView, 'pair'>): string | 
   const report = pair?.witness;
   if (report === undefined || report.result === 'unreachable') return null;
   return report.result === 'online'
-    ? 'the witness reaches it'
-    : `the witness does not confirm that it is unreachable (${report.detail})`;
+    ? 'the witness can reach the node'
+    : `the witness does not confirm that the node is unreachable (${report.detail})`;
 }
 
 function memberOf({ name, pair }: PairedCluster): Target {

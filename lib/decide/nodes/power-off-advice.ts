@@ -19,16 +19,16 @@ export function confirmOffAdvice(
     .map((place) => `\`proxwarden fence confirm ${place}${isOn(place) ? ' --despite-power' : ''}\``)
     .join(' and ');
   return closed.length === 0
-    ? `type ${commands}`
-    : `add \`- manual\` to the fence of ${closed.join(' and ')} in the inventory and type ${commands}`;
+    ? `run ${commands}`
+    : `add \`- manual\` to the fence of ${closed.join(' and ')} in the inventory and run ${commands}`;
 }
 
 /** The advice for a node that may still be running: power it off with its fence, if the fence can switch power. */
 export function powerOffAdvice(inventory: Pick<Inventory, 'clusters'>, place: string): string {
   const { node } = parseNodeKey(place);
   return fencesOf(inventory, parseNodeKey(place)).some(switchesPower)
-    ? `switch ${node} off: \`proxwarden fence off ${place} --yes ${node}\``
-    : `make sure that ${node} is off, then ${confirmOffAdvice(inventory, [place])}`;
+    ? `power off ${node} with \`proxwarden fence off ${place} --yes ${node}\``
+    : `make sure that ${node} is powered off, then ${confirmOffAdvice(inventory, [place])}`;
 }
 
 /**
@@ -36,5 +36,5 @@ export function powerOffAdvice(inventory: Pick<Inventory, 'clusters'>, place: st
  * what to do if the node has failed.
  */
 export function inspectNodeAdvice(node: string, then: string): string {
-  return `look whether the network cable of ${node} is in; if it is, ${then}`;
+  return `check the network cable of ${node}; if it is connected, ${then}`;
 }

@@ -15,7 +15,7 @@ export function withConfirmation(
   const view = observation.clusters[cluster];
   if (view === undefined || !fencesOf(inventory, { cluster, node }).some(({ driver }) => driver === 'manual'))
     return null;
-  const read = { node, driver: 'manual', power: 'off' as const, at: now, detail: 'confirmed by a person' };
+  const read = { node, driver: 'manual', power: 'off' as const, at: now, detail: 'confirmed by an operator' };
   return {
     ...observation,
     clusters: { ...observation.clusters, [cluster]: { ...view, fences: [...view.fences, read] } },

@@ -18,8 +18,8 @@ export function powerOnAdvice(
 ): string {
   const name = Object.keys(clusters).length === 1 ? node : `${cluster}/${node}`;
   return canPowerOn(fencesOf({ clusters }, { cluster, node }))
-    ? `give ${subject} power with \`proxwarden fence on ${name} --yes ${node}\``
-    : `give ${subject} power by hand`;
+    ? `power ${subject} on with \`proxwarden fence on ${name} --yes ${node}\``
+    : `power ${subject} on manually`;
 }
 
 /** When ProxWarden powered the node off (epoch ms), if the node has not responded since. */

@@ -64,7 +64,7 @@ export function whyNeverLowerVotes(
   const { machine, addresses } = known;
   if (left.device === 'unheard')
     return {
-      why: `its corosync-qdevice has ended, so the third vote does not count: type \`systemctl restart corosync-qdevice\` on ${node}`,
+      why: `corosync-qdevice is not running, so the QDevice's vote does not count; run \`systemctl restart corosync-qdevice\` on ${node}`,
       old: false,
     };
   if (left.device === 'silent')
@@ -72,11 +72,11 @@ export function whyNeverLowerVotes(
       why: 'the QDevice does not vote either',
       old: false,
     };
-  if (left.votes !== 2) return { why: 'they have not one vote each', old: false };
+  if (left.votes !== 2) return { why: 'the nodes do not have one vote each', old: false };
   const own = guests.find(({ macs }) => macs.some((mac) => machine.macs.includes(mac)));
   if (own !== undefined || machine.addresses.some((address) => addresses.includes(address)))
     return {
-      why: `this machine is ${own === undefined ? 'one of the two' : `${own.name} on ${node}`}: only a third one may decide which of them is dead`,
+      why: `ProxWarden runs ${own === undefined ? 'on one of the two nodes' : `in ${own.name} on ${node}`}; only a third machine can decide which node has failed`,
       old: false,
     };
   const why = whyConfigsOutdated(left, known);
@@ -85,13 +85,13 @@ export function whyNeverLowerVotes(
 
 /** Describes which guests a node with outdated configs would start. `starts` null: the node could not be queried. */
 export function outdatedConfigsText(node: string, starts: readonly string[] | null): string {
-  const what = starts === null ? 'whatever has onboot=1' : listed(starts, LIST_MAX) || 'nothing';
-  return `so its configs may be old. \`pvecm expected 1\` on ${node} would start there, wherever it lives by now: ${what}`;
+  const what = starts === null ? 'all guests with onboot=1' : listed(starts, LIST_MAX) || 'none';
+  return `so the configs of ${node} may be outdated. \`pvecm expected 1\` on ${node} would start these guests, even if they now run elsewhere: ${what}`;
 }
 
 /** Like `outdatedConfigsText`, for a node that was quorate alone when it went down. */
 export function newestConfigsText(node: string, other: string, starts: readonly string[]): string {
-  return `which was not there before either, so its configs are the newest: see that ${other} is off, then \`pvecm expected 1\` on ${node}. It starts: ${listed(starts, LIST_MAX) || 'nothing'}`;
+  return `but has the newest configs because ${other} was already offline. Make sure that ${other} is powered off, then run \`pvecm expected 1\` on ${node}, which starts ${listed(starts, LIST_MAX) || 'no guests'}`;
 }
 
 /** Why the node's configs may differ from those of the cluster; null: they are the same. */
@@ -100,15 +100,15 @@ function whyConfigsOutdated(
   { inventory, state: { clusters }, now }: SurvivorContext,
 ): string | null {
   const last = clusters[cluster]?.quorum;
-  if (last === undefined) return 'nobody has seen it with quorum';
+  if (last === undefined) return `ProxWarden has never seen ${node} with quorum`;
   const booted = last.booted[node];
   if (booted === undefined)
-    return `it was not there when the cluster last had quorum (${formatAgo(last.at, now)})`;
-  if (Math.abs(bootedAt - booted) > SAME_BOOT_MS) return 'it has booted since it last had quorum';
+    return `${node} was offline when the cluster last had quorum (${formatAgo(last.at, now)})`;
+  if (Math.abs(bootedAt - booted) > SAME_BOOT_MS) return `${node} has rebooted since it last had quorum`;
   // During a gap between runs, the peer may have continued alone.
   const age = now - last.at;
   return age > maxPollGapMs(inventory, cluster) || age < -MAX_CLOCK_SKEW_MS
-    ? `nobody has watched it since ${formatAgo(last.at, now)}`
+    ? `ProxWarden last saw ${node} with quorum ${formatAgo(last.at, now)}`
     : null;
 }
 
@@ -133,14 +133,14 @@ export function whyNotContinueAlone(
   const { other } = leftAlone;
   if (canaryRatio(inventory, observation, view.cluster, { state }).total === 0)
     return {
-      why: `no canary vouches for this machine's own network, and nobody else says that ${other} is dead`,
-      flip: 'name canaries: the gateway, the NAS',
+      why: `no canary is configured to verify the network of the ProxWarden host, so ${other} may still be running`,
+      flip: 'add canaries to the inventory, such as the gateway or a NAS',
     };
   const lost = canaryShortfall(inventory, observation, view.cluster, { state });
   if (lost !== null)
     return {
-      why: `only ${lost.count} of ${lost.total} canaries answer: what is silent for this machine may be well`,
-      flip: "mend this machine's own network",
+      why: `only ${lost.count} of ${lost.total} canaries respond, so the ProxWarden host may have a network problem`,
+      flip: 'fix the network of the ProxWarden host',
     };
   const place = `${view.cluster}/${other}`;
   if (view.fences.some((f) => f.node === other && f.driver === 'manual' && f.power === 'off')) return null;
@@ -151,10 +151,10 @@ export function whyNotContinueAlone(
   return {
     why:
       fence === undefined
-        ? `${other} has no fence that could prove it off`
-        : `the ${fenceName(fence)} fence of ${other} has never been seen to take it down, so its “off” may be that of something else`,
+        ? `${other} has no fence device that could prove that it is off`
+        : `the ${fenceName(fence)} fence of ${other} has never been seen to power off that node, so it may control another device`,
     // The peer has power, so a loose cable is likelier than a failure.
-    flip: `${isOn ? inspectNodeAdvice(other, '') : ''}${fences.some(({ driver }) => driver === 'manual') ? '' : `add \`- manual\` to nodes.${other}.fence, `}${isOn ? `type \`proxwarden fence off ${place} --yes ${other}\`, ` : ''}see that ${other} is off, then type \`proxwarden fence confirm ${place}\``,
+    flip: `${isOn ? inspectNodeAdvice(other, '') : ''}${fences.some(({ driver }) => driver === 'manual') ? '' : `add \`- manual\` to nodes.${other}.fence, `}${isOn ? `run \`proxwarden fence off ${place} --yes ${other}\`, ` : ''}make sure that ${other} is powered off, then run \`proxwarden fence confirm ${place}\``,
   };
 }
 

@@ -72,7 +72,9 @@ export function readWatchdog(
 ): WatchdogRead {
   const { lrms, at: now } = view;
   if (!isTestedVersion(view))
-    return unknown(`it has not been measured on Proxmox VE ${view.version ?? '(unknown version)'}`);
+    return unknown(
+      `watchdog fencing has not been tested on Proxmox VE ${view.version ?? '(unknown version)'}`,
+    );
   if (lrms === null) return unknown('the state of the HA manager could not be read');
   const lrmStatus = lrms.words.find((w) => w.node === name);
   const message =
@@ -86,30 +88,31 @@ export function readWatchdog(
       ? { power: 'on', detail: 'its watchdog is armed' }
       : {
           power: 'on',
-          detail: `its watchdog is not armed: its HA service (LRM) says ${message}, or runs no guest that keeps it armed`,
+          detail: `its watchdog is not armed because its HA service (LRM) reports ${message} or runs no guest that arms it`,
         };
-  if (known === undefined) return unknown('its watchdog was not seen armed before it fell silent');
+  if (known === undefined)
+    return unknown('its watchdog was not seen armed before the node stopped responding');
   if (lrmStatus === undefined || !reportsArmed(lrmStatus))
-    return unknown(`its watchdog was not armed: the last word of its HA service (LRM) is ${message}`);
+    return unknown(`its watchdog was not armed; its HA service (LRM) last reported ${message}`);
   const { offline, armedAt } = known;
   // The state has this record only from the next run on. Without it, this run is the first to see the node offline.
   const since = offline !== null && offline.word === lrmStatus.timestamp ? offline : null;
   const begun = since?.since ?? now;
   if (begun - armedAt > ARMED_MS || begun < armedAt)
     return unknown(
-      `its watchdog was last seen armed ${formatDuration(Math.abs(begun - armedAt))} before it was seen offline: it may have been switched off in between`,
+      `its watchdog was last seen armed ${formatDuration(Math.abs(begun - armedAt))} before the node went offline, and may have been disarmed in between`,
     );
   if (lrms.masterAt === null) return unknown('there is no active HA manager');
   const passed = since === null ? 0 : Math.min(now - since.since, lrms.masterAt - since.masterAt);
   if (passed >= RESET_MS)
     return {
       power: 'off',
-      detail: `its watchdog was armed, and has had ${formatDuration(passed)} without quorum to reset it`,
+      detail: `its watchdog was armed, and has had ${formatDuration(passed)} without quorum to reset the node`,
     };
   const leftMs = RESET_MS - Math.max(passed, 0);
   return {
     power: 'unknown',
-    detail: `its watchdog was armed, and has had its time in ${formatDuration(leftMs)}`,
+    detail: `its watchdog was armed, and the node counts as fenced in ${formatDuration(leftMs)}`,
     dueAt: now + leftMs,
   };
 }

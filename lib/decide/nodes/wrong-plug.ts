@@ -32,9 +32,9 @@ export function fenceDoubt(state: FenceHistory, view: ClusterView, node: string)
     return { why: collateralText(found), others: found.filter((key) => key !== place) };
   if (known === null) return null;
   const why = hasMisreported(state, place)
-    ? `the fence of ${node} reported off while ${node} responded`
-    : `the fence of ${node} may be that of another machine: another node went down with it`;
-  return { why: `${why}, and nobody has rehearsed it since`, others: [] };
+    ? `the fence of ${node} reported power off while ${node} responded`
+    : `the fence of ${node} may control the wrong machine because another node went offline when it was used`;
+  return { why: `${why}, and the fence has not been rehearsed since`, others: [] };
 }
 
 /** Distrusts the fences of a node that responded while one of them reported "off". */
@@ -111,7 +111,7 @@ function recordNodeRecovered(kept: WrongPlugState, place: string): string[] {
   markSuspect(kept, place, alarm.at, []);
   const nodes = [place, ...alarm.others].map((key) => parseNodeKey(key).node);
   return [
-    `${nodes[0] ?? ''} is back: the fences of ${listed(nodes)} count again once \`proxwarden rehearse\` has seen each of them take its own node down`,
+    `${nodes[0] ?? ''} is back online; the fences of ${listed(nodes)} are not trusted until \`proxwarden rehearse\` has verified that each one powers off the right node`,
   ];
 }
 
@@ -188,5 +188,5 @@ function alarmText({ fenced }: FenceHistory, places: readonly string[], at: numb
 
 function collateralText(places: readonly string[]): string {
   const [fenced = '', ...lost] = places.map((place) => parseNodeKey(place).node);
-  return `${listed(lost)} went down within a minute of the fence of ${fenced}: perhaps the wrong plug`;
+  return `${listed(lost)} went offline within a minute after ${fenced} was fenced (possibly the wrong plug)`;
 }

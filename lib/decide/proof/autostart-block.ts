@@ -88,14 +88,15 @@ export function decideRetirement(
   memory: OfflineNodeState,
 ): Retirement {
   const what = `${guestLabel(original)} on ${original.node}`;
-  if (sourceAlive) return passingRetirement('onboot-off', `${what} will be stopped and get onboot=0`, false);
+  if (sourceAlive)
+    return passingRetirement('onboot-off', `${what} will be stopped and set to onboot=0`, false);
   if (hasNoConfig(view, original))
     return passingRetirement('nothing-to-do', `${what} has no config in this cluster`, true);
   const copy = copyThatTookVmid(view, original);
   if (copy !== null)
     return passingRetirement('config-moved', `the config of ${what} has been moved aside for ${copy}`, true);
   if (isGuardInPlace(view, original.node, original.vmid))
-    return passingRetirement('ha-guard', `the HA guard of ${what} is in place`, true);
+    return passingRetirement('ha-guard', `the autostart block of ${what} is in place`, true);
   const obstacle = autostartBlockObstacle(guest, view, original);
   // The HA manager starts its resources regardless of onboot.
   const entry = view.ha.find(({ sid }) => isHaSidOf(sid, original.vmid));
@@ -108,7 +109,7 @@ export function decideRetirement(
   )
     return passingRetirement(
       'ha-guard',
-      `${what} has onboot=0, so it stays down when its node returns`,
+      `${what} has onboot=0, so it stays stopped when its node recovers`,
       true,
     );
   const off = onbootKnownOff(guest, original, memory);
@@ -116,26 +117,26 @@ export function decideRetirement(
   if (obstacle === null)
     return passingRetirement(
       'ha-guard',
-      `${what} will be kept from starting when its node returns`,
+      `${what} will get an autostart block, so it stays stopped when its node recovers`,
       off || accepted,
     );
   if (off)
     return passingRetirement(
       'onboot-known-off',
-      `${what} had onboot=0 when its node last answered (autostart: proxwarden), so it stays down when that returns`,
+      `${what} had onboot=0 when its node last responded (autostart: proxwarden), so it stays stopped when the node recovers`,
       true,
     );
   const isConfirmed = view.fences.some(({ driver, power }) => driver === 'manual' && power === 'off');
   if (view.pair !== undefined && (view.pair.plugProblem === null || isConfirmed))
     return passingRetirement(
       'risk-accepted',
-      `${what} stays stopped while its node has no power, and gets onboot=0 when the node returns (pair.acceptRisk: unseen-power-on)`,
+      `${what} stays stopped while its node is powered off, and is set to onboot=0 when the node recovers (pair.acceptRisk: unseen-power-on)`,
       true,
     );
   if (accepted)
     return passingRetirement(
       'risk-accepted',
-      `${what} may start when its node returns (${obstacle.why}); the inventory accepts that: returnRisk: accepted`,
+      `${what} may start when its node recovers (${obstacle.why}); the inventory accepts this risk (failover.returnRisk: accepted)`,
       true,
     );
   return {
@@ -143,10 +144,10 @@ export function decideRetirement(
     settled: false,
     gate: fail(
       'return',
-      `${what} would start by itself when its node returns, and it can't be prevented: ${view.pair?.plugProblem ?? obstacle.why}${guest.failover.autostart === 'proxwarden' ? '; and that its onboot was off (autostart: proxwarden) is not known' : ''}`,
+      `${what} would start when its node recovers (split-brain), and this cannot be prevented because ${view.pair?.plugProblem ?? obstacle.why}${guest.failover.autostart === 'proxwarden' ? '; the guest is not known to have onboot=0 (autostart: proxwarden)' : ''}`,
       // Accepting the risk is the last resort, and there is no risk while the node has no power.
       obstacle.fix ??
-        `unplug ${original.node}, so that it stays off, then set failover.returnRisk: accepted for ${guest.name}`,
+        `unplug ${original.node} so that it stays off, then set failover.returnRisk: accepted for ${guest.name}`,
     ),
   };
 }

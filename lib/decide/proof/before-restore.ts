@@ -41,5 +41,5 @@ function fixOf(
     return `run \`${commands.join(' && ')}\` on ${isOnline ? from.node : copy.node}, then repeat this command`;
   return isOnline
     ? undefined
-    : `a failover also fences ${from.node} and keeps the old copy stopped: \`proxwarden failover ${guest.name} --to ${targetLabel(copy, guest.cluster)}${backup}\``;
+    : `run \`proxwarden failover ${guest.name} --to ${targetLabel(copy, guest.cluster)}${backup}\` instead, which also fences ${from.node} and keeps the old copy stopped`;
 }

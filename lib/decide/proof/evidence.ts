@@ -199,16 +199,16 @@ function gapsForStopped(
       : moved || hasNoConfig(view, { node: name, vmid })
         ? []
         : [unconfirmed(unreadDetailText(view, { cluster: view.cluster, node: name, vmid, type }))];
-  if (node?.netstat == null) missing.push(unconfirmed('its netstat could not be read'));
+  if (node?.netstat == null) missing.push(unconfirmed('the netstat of the node could not be read'));
   else if (node.netstat.includes(vmid) && detail?.savedStopped !== true)
-    missing.push(contradicted(`netstat there shows an interface of ${guestLabel({ vmid, type })}`));
+    missing.push(contradicted(`the netstat of the node shows an interface of ${guestLabel({ vmid, type })}`));
   // The HA manager's entry for that vmid is about the new copy.
   if (moved) return missing;
   if (view.haProblem !== undefined)
-    missing.push(unconfirmed(`what HA wants is not known (${view.haProblem})`));
+    missing.push(unconfirmed(`the requested HA state is unknown (${view.haProblem})`));
   const ha = view.ha.find((entry) => isHaSidOf(entry.sid, vmid));
   if (ha !== undefined && ha.state !== 'disabled' && ha.state !== 'stopped' && ha.state !== 'ignored')
-    missing.push(contradicted(`the HA manager wants ${haSid({ vmid, type })} ${ha.state}`));
+    missing.push(contradicted(`the requested HA state of ${haSid({ vmid, type })} is ${ha.state}`));
   return missing;
 }
 
@@ -218,7 +218,7 @@ function gapsForStopped(
  */
 function unreadDetailText(view: ClusterView, { node, vmid, type }: ProofInput['copy']): string {
   const listed = view.guests.find((g) => g.node === node && g.vmid === vmid);
-  const listNote = listed === undefined ? '' : `; the cluster's list calls it ${listed.status}`;
+  const listNote = listed === undefined ? '' : `; the cluster lists it as ${listed.status}`;
   return `the state of ${guestLabel({ vmid, type })} was not read from its node${listNote}`;
 }
 
@@ -231,10 +231,10 @@ function gapsInDetail(detail: GuestDetail, now: number): EvidenceGap[] {
         `the state of ${guestLabel(detail)} was read ${Math.round((now - detail.readAt) / 1000)} s ago`,
       ),
     );
-  if (status === null) missing.push(unconfirmed(`${guestLabel(detail)} is of unknown state there`));
-  else if (status !== 'stopped') missing.push(contradicted(`${guestLabel(detail)} is ${status} there`));
+  if (status === null) missing.push(unconfirmed(`the state of ${guestLabel(detail)} is unknown`));
+  else if (status !== 'stopped') missing.push(contradicted(`${guestLabel(detail)} is ${status}`));
   if (detail.starting !== undefined)
-    missing.push(contradicted(`a ${detail.starting} of ${guestLabel(detail)} is under way there`));
+    missing.push(contradicted(`a ${detail.starting} task of ${guestLabel(detail)} is in progress`));
   if (detail.onboot) missing.push(contradicted(`${guestLabel(detail)} has onboot=1`));
   return missing;
 }

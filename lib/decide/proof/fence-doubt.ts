@@ -27,11 +27,11 @@ export function withFenceDoubt(proof: Proof, input: ProofInput, asksToConfirm: b
   const message = confirmOffAdvice(inventory, places, isOn);
   const together =
     places.length === 1
-      ? `make sure that ${node} is off, then ${message}`
-      : `look at ${listed(places.map((place) => parseNodeKey(place).node))}: if all of them are off, ${message}; else give power back to those that should run`;
+      ? `make sure that ${node} is powered off, then ${message}`
+      : `check ${listed(places.map((place) => parseNodeKey(place).node))}; if all are powered off, ${message}; otherwise power on those that should be running`;
   return {
     ...proof,
-    rests: [...(asksToConfirm ? [`node ${node} is silent`] : proof.rests), doubt.why],
+    rests: [...(asksToConfirm ? [`node ${node} does not respond`] : proof.rests), doubt.why],
     raise: asksToConfirm ? proof.raise.with(0, together) : proof.raise,
   };
 }

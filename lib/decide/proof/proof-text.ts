@@ -1,5 +1,5 @@
 /** Describes proofs for operators. */
-import type { Proof, ProofLevel } from '../../model/decision.ts';
+import { PROOF_NAMES, type Proof, type ProofLevel } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { copyName } from '../copies/names.ts';
 
@@ -19,14 +19,14 @@ export function proofSummary(
   return `${copyName(other, seenFrom)} ${LEVEL_TEXT[level]}`;
 }
 
-/** The result with its evidence: `CT 101 on pve1 is off (P3): node pve1 is silent, and http says off`. */
+/** The result with its evidence: `CT 101 on pve1 is off (proof: fenced) because node pve1 does not respond…`. */
 export function proofText(
   proof: Proof,
   other: Parameters<typeof copyName>[0],
   seenFrom: string,
   { withLevel = true } = {},
 ): string {
-  return `${proofSummary(proof, other, seenFrom)}${withLevel ? ` (P${proof.level})` : ''}: ${proof.rests.join('; ')}`;
+  return `${proofSummary(proof, other, seenFrom)}${withLevel ? ` (proof: ${PROOF_NAMES[proof.level]})` : ''} because ${proof.rests.join('; ')}`;
 }
 
 /**
@@ -42,5 +42,5 @@ export function insufficientProofText(
   const text = proofText(proof, other, cluster, { withLevel });
   if (proof.level === 0) return text;
   const key = demanded === 'offline-accepted' ? `identity: ${identity}` : `proof: ${demanded}`;
-  return `${text}; that is no proof, and failover.${key} demands one`;
+  return `${text}; failover.${key} requires stronger proof`;
 }

@@ -40,29 +40,29 @@ export const TRUTH_TABLE: readonly Row[] = [
     row: 'its cluster was not observed',
     level: 0,
     when: (e) => e.ageMs === null,
-    rests: () => ['its cluster has not been observed'],
-    raise: () => ['reach the cluster'],
+    rests: () => ['its cluster was not polled'],
+    raise: () => ['make the cluster reachable'],
   },
   {
     row: 'the reads are not fresh',
     level: 0,
     when: (e) => e.ageMs !== null && Math.abs(e.ageMs) > MAX_READ_AGE_MS,
-    rests: (e) => [`the reads are ${Math.round((e.ageMs ?? 0) / 1000)} s old`],
-    raise: () => ['observe again'],
+    rests: (e) => [`the last poll is ${Math.round((e.ageMs ?? 0) / 1000)} s old`],
+    raise: () => ['try again'],
   },
   {
     row: 'the views disagree',
     level: 0,
     when: (e) => e.disagreement !== null,
     rests: (e) => [e.disagreement ?? ''],
-    raise: () => ['let the nodes agree: compare `pvecm status` on each of them'],
+    raise: () => ['compare `pvecm status` on all nodes, and fix the cluster network'],
   },
   {
     row: 'alive, and its config has been moved away from under it',
     level: 2,
     when: (e) => e.alive && e.movedFor !== null && e.missing.length === 0,
     rests: (e) => [
-      `the config of ${guestLabel(e)} has been moved away from ${e.node} (${e.movedFor ?? ''} has its vmid now), and netstat there shows no interface of it`,
+      `the config of ${guestLabel(e)} has been moved away from ${e.node} (${e.movedFor ?? ''} now has its vmid), and the netstat of ${e.node} shows no interface for it`,
     ],
     raise: () => [],
   },
@@ -72,8 +72,8 @@ export const TRUTH_TABLE: readonly Row[] = [
     when: (e) => e.alive && e.missing.length === 0,
     rests: (e) => [
       e.savedStopped === true
-        ? `${e.node} itself says: ${guestLabel(e)} was stopped before its backup began, which still runs, has onboot=0, and HA doesn't want it started`
-        : `${e.node} itself says: ${guestLabel(e)} is stopped, has no interface in netstat, onboot=0, and HA doesn't want it started`,
+        ? `${e.node} reports that ${guestLabel(e)} was stopped before the running backup started, with onboot=0 and no HA start request`
+        : `${e.node} reports that ${guestLabel(e)} is stopped, with no interface in netstat, onboot=0 and no HA start request`,
     ],
     raise: () => [],
   },
@@ -81,11 +81,11 @@ export const TRUTH_TABLE: readonly Row[] = [
     row: 'alive, and its node does not say that',
     level: 0,
     when: (e) => e.alive,
-    rests: (e) => [`node ${e.node} is alive`, ...e.missing],
+    rests: (e) => [`node ${e.node} is online`, ...e.missing],
     raise: (e) => [
       e.movedFor === null
         ? `stop ${guestLabel(e)} on ${e.node} and set onboot=0`
-        : `what runs there without a config ends by \`${stopOrphanCommand(e)}\` on ${e.node}`,
+        : `run \`${stopOrphanCommand(e)}\` on ${e.node} to stop the guest that runs without a config`,
     ],
   },
   {
@@ -93,24 +93,24 @@ export const TRUTH_TABLE: readonly Row[] = [
     level: 0,
     when: (e) => e.answering !== null,
     rests: ({ node, answering }) => [
-      `node ${node} is believed dead, but something answers: ${answering?.probe ?? ''} (${answering?.reason ?? ''})`,
+      `node ${node} appears to be down, but ${answering?.probe ?? ''} responds (${answering?.reason ?? ''})`,
     ],
-    raise: ({ answering }) => [`find out what answers at ${answering?.probe ?? ''}`],
+    raise: ({ answering }) => [`find out what responds at ${answering?.probe ?? ''}`],
   },
   {
     // This also overrides a manual confirmation: the node may have been powered on since.
     row: "silent, but the node's own address answers a ping",
     level: 0,
     when: (e) => e.ping === true,
-    rests: (e) => [`node ${e.node} is believed dead, but ${e.address ?? 'its address'} answers a ping`],
-    raise: (e) => [`power ${e.node} off by hand: ${e.address ?? 'its address'} must fall silent`],
+    rests: (e) => [`node ${e.node} appears to be down, but ${e.address ?? 'its address'} responds to ping`],
+    raise: (e) => [`power off ${e.node} manually; ${e.address ?? 'its address'} must stop responding`],
   },
   {
     row: 'silent, but its witness reaches it',
     level: 0,
     when: (e) => e.isSeenByWitness,
-    rests: (e) => [`node ${e.node} is silent for this host, but the other node reaches it`],
-    raise: (e) => [`check the network between this host and ${e.node}`],
+    rests: (e) => [`node ${e.node} does not respond to the ProxWarden host, but the other node can reach it`],
+    raise: (e) => [`check the network between the ProxWarden host and ${e.node}`],
   },
   {
     // A responding guest overrides everything except an operator's confirmation.
@@ -118,10 +118,10 @@ export const TRUTH_TABLE: readonly Row[] = [
     level: 0,
     when: (e) => e.neighbour !== null && e.off?.driver !== 'manual',
     rests: ({ node, neighbour }) => [
-      `node ${node} is believed dead, but ${neighbour?.container ?? ''} on it answers (${neighbour?.probe ?? ''})`,
+      `node ${node} appears to be down, but its guest ${neighbour?.container ?? ''} responds (${neighbour?.probe ?? ''})`,
     ],
     raise: (e) => [
-      `find out what answers at ${e.neighbour?.probe ?? ''}, or make sure that ${e.node} is off, and ${confirmStep(e)}`,
+      `find out what responds at ${e.neighbour?.probe ?? ''}, or make sure that ${e.node} is powered off and ${confirmStep(e)}`,
     ],
   },
   {
@@ -129,7 +129,7 @@ export const TRUTH_TABLE: readonly Row[] = [
     level: 3,
     when: (e) => e.off !== null,
     rests: ({ node, off }) => [
-      `node ${node} is silent, and ${off?.driver ?? ''} says off (${off?.detail ?? ''})`,
+      `node ${node} does not respond, and its ${off?.driver ?? ''} fence reports power off (${off?.detail ?? ''})`,
     ],
     raise: () => [],
   },
@@ -137,56 +137,56 @@ export const TRUTH_TABLE: readonly Row[] = [
     row: 'silent, and its fences contradict each other',
     level: 0,
     when: (e) => e.conflict !== null,
-    rests: ({ node, conflict }) => [`the fences of ${node} contradict each other: ${conflict ?? ''}`],
-    raise: (e) => [`look at ${e.node}: if it is off, ${confirmStep(e)}`],
+    rests: ({ node, conflict }) => [`the fences of ${node} contradict each other; ${conflict ?? ''}`],
+    raise: (e) => [`check ${e.node}; if it is powered off, ${confirmStep(e)}`],
   },
   {
     row: 'silent, and its witness is unclear',
     level: 0,
     when: (e) => e.witness !== null,
-    rests: (e) => [`node ${e.node} is silent, but ${e.witness ?? ''}`],
+    rests: (e) => [`node ${e.node} does not respond, but ${e.witness ?? ''}`],
     raise: 'confirm',
   },
   {
     row: 'silent, stand-alone',
     level: 0,
     when: (e) => e.standalone,
-    rests: (e) => [`stand-alone node ${e.node} is silent, which proves nothing`],
+    rests: (e) => [`stand-alone node ${e.node} does not respond, but may still be running`],
     raise: 'confirm',
   },
   {
     row: 'silent, as all of its cluster is',
     level: 0,
     when: (e) => e.remembered,
-    rests: (e) => [`nothing of cluster ${e.cluster} can be seen, which proves nothing`],
+    rests: (e) => [`cluster ${e.cluster} is unreachable, but may still be running`],
     raise: 'confirm',
   },
   {
     row: 'silent, and there is no quorum',
     level: 0,
     when: (e) => !e.quorate,
-    rests: () => ['no node with quorum answers'],
+    rests: () => ['no node with quorum responds'],
     raise: () => ['restore quorum'],
   },
   {
     row: 'silent, and in no list of nodes',
     level: 0,
     when: (e) => !e.listed,
-    rests: (e) => [`node ${e.node} is not in the cluster's list`],
+    rests: (e) => [`node ${e.node} is not in the cluster's node list`],
     raise: 'confirm',
   },
   {
     row: 'offline, but its API was not asked',
     level: 0,
     when: (e) => !e.apiAsked,
-    rests: (e) => [`whether the API of ${e.node} answers has not been asked`],
+    rests: (e) => [`the API of ${e.node} was not checked`],
     raise: 'confirm',
   },
   {
     row: 'offline, but fewer than two others say so',
     level: 0,
     when: (e) => e.others < 2,
-    rests: (e) => [`node ${e.node} is offline, but only ${e.others} other vote says so`],
+    rests: (e) => [`node ${e.node} is offline, but only ${e.others} other vote confirms that`],
     raise: 'confirm',
   },
   {
@@ -194,20 +194,20 @@ export const TRUTH_TABLE: readonly Row[] = [
     level: 0,
     when: (e) => e.unasked !== null,
     rests: (e) => [
-      `node ${e.node} is offline, but none of its guest's addresses could be asked: ${e.unasked?.reason ?? ''}`,
+      `node ${e.node} is offline, but none of the guest's addresses could be checked (${e.unasked?.reason ?? ''})`,
     ],
     raise: 'confirm',
-    orElse: 'give a check that goes to its IP address',
+    orElse: 'add a check that uses the IP address of the guest',
   },
   {
     row: 'offline and silent, but the canaries are silent, too',
     level: 0,
     when: (e) => e.canaries !== null,
     rests: ({ node, canaries }) => [
-      `node ${node} is offline, but only ${canaries?.count ?? 0} of ${canaries?.total ?? 0} canaries answer: what is silent for this runner may be well`,
+      `node ${node} is offline, but only ${canaries?.count ?? 0} of ${canaries?.total ?? 0} canaries respond, so the ProxWarden host may have a network problem`,
     ],
     raise: 'confirm',
-    orElse: "mend the runner's own network",
+    orElse: 'fix the network of the ProxWarden host',
   },
   {
     row: 'offline and silent, but not watched for long enough',
@@ -215,19 +215,19 @@ export const TRUTH_TABLE: readonly Row[] = [
     when: (e) => e.silentMs === null || e.silentMs < MIN_OFFLINE_MS,
     rests: ({ node, silentMs }) => [
       silentMs === null
-        ? `node ${node} is offline, but for how long has not been watched`
-        : `node ${node} is offline, but it has been silent for ${formatDuration(Math.floor(silentMs / 1000) * 1000)} only`,
+        ? `node ${node} has been offline for an unknown time`
+        : `node ${node} has been offline for only ${formatDuration(Math.floor(silentMs / 1000) * 1000)}`,
     ],
     raise: 'confirm',
-    orElse: `look again: the cluster's word alone counts after ${formatDuration(MIN_OFFLINE_MS)} of runs`,
+    orElse: `wait until ProxWarden has seen the node offline for ${formatDuration(MIN_OFFLINE_MS)}`,
   },
   {
     row: 'offline and silent',
     level: 1,
     when: () => true,
     rests: ({ node, others, ping, address, on }) => [
-      `node ${node} is offline, as ${others} other nodes with quorum say; its API and its guests are silent${ping === false ? `, and so is ${address ?? 'its address'}` : ''}`,
-      ...(on === null ? [] : [`${on.driver} says that it has power (${on.detail})`]),
+      `${others} other nodes with quorum report ${node} as offline, and its ${ping === false ? `API, its guests and ${address ?? 'its address'}` : 'API and its guests'} do not respond`,
+      ...(on === null ? [] : [`its ${on.driver} fence reports power on (${on.detail})`]),
     ],
     raise: 'confirm',
   },
@@ -295,7 +295,7 @@ export function isContradicted(input: ProofInput): boolean {
 export function proofOf(input: ProofInput): Proof {
   const evidence = evidenceOf(input);
   const found = TRUTH_TABLE.find((row) => row.when(evidence));
-  if (found === undefined) throw new Error('no row of the truth table fits');
+  if (found === undefined) throw new Error('no row of the truth table matches');
   const { row, level, rests, raise, orElse } = found;
   const ways =
     raise === 'confirm'
@@ -305,11 +305,11 @@ export function proofOf(input: ProofInput): Proof {
 }
 
 function powerOffStep(e: Evidence): string {
-  return inspectNodeAdvice(e.node, `make sure that ${e.node} is off, then ${confirmStep(e)}`);
+  return inspectNodeAdvice(e.node, `make sure that ${e.node} is powered off, then ${confirmStep(e)}`);
 }
 
 /** The command with which an operator confirms that a node is off. */
 function confirmStep({ cluster, node, confirmable }: Evidence): string {
-  const command = `type \`proxwarden fence confirm ${cluster}/${node}\``;
+  const command = `run \`proxwarden fence confirm ${cluster}/${node}\``;
   return confirmable ? command : `add \`- manual\` to its fence in the inventory and ${command}`;
 }

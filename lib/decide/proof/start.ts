@@ -69,7 +69,7 @@ export function startObjections(input: StartInput): Objection[] {
   const { guest, copy, from, observation, now, state } = input;
   const view = observation.clusters[copy.cluster];
   if (view === undefined || view.via === null || !view.quorate)
-    return [missingEvidence(`no node with quorum answers in cluster ${copy.cluster}`)];
+    return [missingEvidence(`no node with quorum responds in cluster ${copy.cluster}`)];
   // Another host that is still restoring a copy polls again before its start, and finds ours.
   const makers = input.takenAt !== undefined;
   const seen = copiesOf(guest, observation, state.containers[guest.name], { makers });
@@ -88,7 +88,7 @@ export function startObjections(input: StartInput): Objection[] {
   return [
     // Readings must be fresh even if there is no other copy to prove stopped: another host may have created one since.
     ...[...new Set([view, ...views])].flatMap(({ at }) =>
-      isFresh(at, now) ? [] : [missingEvidence(`the reads are ${Math.round((now - at) / 1000)} s old`)],
+      isFresh(at, now) ? [] : [missingEvidence(`the last poll is ${Math.round((now - at) / 1000)} s old`)],
     ),
     ...seen.problems.map((text) =>
       seen.unread.includes(text) ? missingEvidence(text) : definiteObjection(text),
@@ -99,30 +99,30 @@ export function startObjections(input: StartInput): Objection[] {
       .filter((e) => isHaSidOf(e.sid, copy.vmid) && e.state !== 'ignored')
       .map((e) =>
         definiteObjection(
-          `there is an HA entry ${e.sid} (${e.state}), so a start would hand it over to the HA manager`,
+          `the HA entry ${e.sid} (${e.state}) exists, so the HA manager would take over the started copy`,
         ),
       ),
     ...others
       .filter((i) => i.epoch > copy.epoch && !isAttempt(i, state.containers[guest.name]))
-      .map((i) => definiteObjection(`there is a later copy: ${copyName(i, guest.cluster)}`)),
+      .map((i) => definiteObjection(`${copyName(i, guest.cluster)} is a newer copy`)),
     ...others.flatMap((other) => otherCopyObjections(input, other)),
     ...originalReturnedProblems(input).map(definiteObjection),
     ...(rivalWaitMs(input) > 0 ? [] : rivalsOf(input))
       .filter(({ phase }) => phase === 'live')
       .map((i) =>
         definiteObjection(
-          `another runner has asked ${copyName(i, guest.cluster)} to start (${i.operation ?? '?'})`,
+          `another ProxWarden host is starting ${copyName(i, guest.cluster)} (${i.operation ?? '?'})`,
         ),
       ),
     ...views.flatMap((otherView) =>
       orphansOf(guest, otherView).map(({ node, vmid, type }) =>
         definiteObjection(
-          `netstat of ${targetLabel({ cluster: otherView.cluster, node }, guest.cluster)} shows ${guestLabel({ vmid, type })}, which has no config there: it runs as an orphan`,
+          `${guestLabel({ vmid, type })} is running on ${targetLabel({ cluster: otherView.cluster, node }, guest.cluster)} without a config (an orphan, seen in netstat)`,
         ),
       ),
     ),
     ...(input.ranHere === true ? [] : respondingProbes(input)).map((p) =>
-      definiteObjection(`something answers at its address: ${p.probe} (${p.reason})`),
+      definiteObjection(`the guest's address is in use; ${p.probe} responds (${p.reason})`),
     ),
   ];
 }
@@ -174,11 +174,11 @@ export function copyObjections({
   if (view === undefined || view.via === null) return [];
   const node = view.nodes.find((n) => n.name === copy.node);
   // A busy node is slow to respond, but a node that the cluster also reports as offline has failed.
-  if (node?.online !== true) return [definiteObjection(`node ${copy.node} does not answer`)];
-  if (node.apiAnswers !== true) return [missingEvidence(`node ${copy.node} does not answer`)];
+  if (node?.online !== true) return [definiteObjection(`node ${copy.node} does not respond`)];
+  if (node.apiAnswers !== true) return [missingEvidence(`node ${copy.node} does not respond`)];
   const detail = detailOf(view, copy);
-  if (detail === undefined) return [missingEvidence(`${guestLabel(copy)} can't be read on ${copy.node}`)];
-  if (detail.status === null) return [missingEvidence(`${guestLabel(copy)} is of unknown state`)];
+  if (detail === undefined) return [missingEvidence(`${guestLabel(copy)} cannot be read on ${copy.node}`)];
+  if (detail.status === null) return [missingEvidence(`the state of ${guestLabel(copy)} is unknown`)];
   if (detail.status !== 'stopped') return [definiteObjection(`${guestLabel(copy)} is ${detail.status}`)];
   // A device that an operator adds to a copy after its first start is meant to be there.
   const isNew = parseLineage(detail.description)?.phase === 'restored';
@@ -195,7 +195,7 @@ function otherCopyObjections(
   const key = copyName(other, guest.cluster);
   const view = observation.clusters[other.cluster];
   if (view === undefined)
-    return [missingEvidence(`cluster ${other.cluster}, where ${key} is, has not been looked at`)];
+    return [missingEvidence(`cluster ${other.cluster}, which contains ${key}, was not polled`)];
   const probes = observation.probes[guest.name] ?? [];
   const proofInput = { copy: other, observation, probes, inventory, state, now };
   const proof = proofOf(proofInput);
@@ -211,7 +211,7 @@ function otherCopyObjections(
     const { gate, settled } = decideRetirement(guest, other, view, false, state);
     if (!settled)
       found.push({
-        text: gate.ok ? `the guard that keeps ${key} from starting by itself is not in place` : gate.evidence,
+        text: gate.ok ? `the autostart block of ${key} is not in place` : gate.evidence,
         lacksEvidence: view.haProblem !== undefined,
         blockable: gate.ok,
       });
@@ -227,7 +227,7 @@ function originalReturnedProblems({ guest, from, fromSilent = false, observation
   const view = from === null ? undefined : observation.clusters[from.cluster];
   if (outdatedAt(view, from)?.cause === 'lost') return [];
   return from !== null && view !== undefined && fromSilent && apiResponds(view, from.node)
-    ? [`${from.node} is back, with data of ${copyName(from, guest.cluster)} that is newer than the backup`]
+    ? [`${from.node} is back online, and ${copyName(from, guest.cluster)} has newer data than the backup`]
     : [];
 }
 

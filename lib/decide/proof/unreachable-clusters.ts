@@ -53,7 +53,7 @@ function areAllNodesOff(view: ClusterView, now: number): boolean {
 export function unreachableClusterProblems(input: UnreachableClustersInput): string[] {
   if (input.guest.failover.unseenRisk === 'accepted') return [];
   return unreachableClusters(input).map(
-    (name) => `cluster ${name} can't be seen, and may hold a later copy of ${input.guest.name}`,
+    (name) => `cluster ${name} is unreachable and may contain a newer copy of ${input.guest.name}`,
   );
 }
 
@@ -75,13 +75,13 @@ export function clusterVisibilityGate(
     return pass(
       'clusters',
       off.length === 0
-        ? 'all clusters that a later copy could be in are accounted for'
-        : `no later copy can run in ${off.join(', ')}: all of it is off`,
+        ? 'no unreachable cluster can contain a newer copy'
+        : `no newer copy can run in ${off.join(', ')} because all nodes there are powered off`,
     );
   }
-  const what = `${hidden.join(', ')} can't be seen, and may hold a later copy of ${guest.name}`;
+  const what = `${hidden.join(', ')} is unreachable and may contain a newer copy of ${guest.name}`;
   if (guest.failover.unseenRisk === 'accepted')
-    return pass('clusters', `${what}; the inventory accepts that: unseenRisk: accepted`);
+    return pass('clusters', `${what}; the inventory accepts this risk (failover.unseenRisk: accepted)`);
   const places = hidden.flatMap((name) =>
     (observation.clusters[name]?.nodes ?? []).map((node) => `${name}/${node.name}`),
   );
@@ -92,7 +92,7 @@ export function clusterVisibilityGate(
       `make ${hidden.join(', ')} reachable`,
       places.length === 0
         ? `set failover.unseenRisk: accepted for ${guest.name}`
-        : `make sure that it is off, then ${confirmOffAdvice(input.inventory, places)}`,
+        : `make sure that all nodes there are powered off, then ${confirmOffAdvice(input.inventory, places)}`,
     ].join('; or '),
   );
 }
