@@ -10,8 +10,8 @@ const KEY = /^inventory (.*) ([0-9a-f]{12})$/;
 /** The alerts of a host that has not run for this long are ignored. */
 const HOST_STALE_MS = 15 * 60_000;
 const MAX_NAMES = 5;
-/** The fingerprint of a missing inventory. */
-const WITHDRAWN = 'withdrawn';
+/** The start of the fingerprint of a missing inventory. */
+const WITHDRAWN = 'withdrawn ';
 
 /** An alert with the errors and what is still protected; none if the files are valid. `host`: where the files are. */
 export function inventoryAlerts(
@@ -51,7 +51,7 @@ export function withdrawnAlert(host: string, why: string): Alert {
     title: 'the inventory is missing',
     text: `${why}. No guest is monitored or protected until the inventory is restored`,
     next: 'restore the inventory; if you removed it on purpose, run `proxwarden uninstall` to stop the scheduled runs',
-    fingerprint: WITHDRAWN,
+    fingerprint: `${WITHDRAWN}${digestOf(why)}`,
   });
 }
 
@@ -59,8 +59,11 @@ function inventoryAlert(
   host: string,
   content: Pick<Alert, 'title' | 'text' | 'next' | 'fingerprint'>,
 ): Alert {
-  const digest = createHash('sha256').update(content.text).digest('hex').slice(0, 12);
-  return { key: `inventory ${host} ${digest}`, container: null, ...content };
+  return { key: `inventory ${host} ${digestOf(content.text)}`, container: null, ...content };
+}
+
+function digestOf(text: string): string {
+  return createHash('sha256').update(text).digest('hex').slice(0, 12);
 }
 
 /**
@@ -109,7 +112,7 @@ function isSameError(
   return (
     stored.fingerprint === undefined &&
     host === storedHost &&
-    wasWithdrawn === (found.fingerprint === WITHDRAWN)
+    wasWithdrawn === found.fingerprint?.startsWith(WITHDRAWN)
   );
 }
 

@@ -19,7 +19,7 @@ function toldBy(runs: readonly (readonly [host: string, wrong: string | null])[]
     const folded = reconcileAlerts(seen.known, seen.needs, { now, repeatMs: null, unsettled: new Set() });
     needs = { ...seen.others, ...folded.ledger };
     return folded.notices.map(
-      ({ title, text }) => `${minute} ${title.startsWith('Over') ? 'over' : text.split('.')[0]}`,
+      ({ title, text }) => `${minute} ${title.startsWith('Resolved: ') ? 'over' : text.split('.')[0]}`,
     );
   });
 }
