@@ -28,8 +28,8 @@ export async function runAudit(args: AuditArgs, invocation: Invocation): Promise
   const input = { inventory, stateDir: stateDir(args, invocation), cluster: args.cluster, only };
   const { facts, diagnosis } = await runDiagnosis(input, invocation);
   if (diagnosis.blind)
-    throw new FailedError('no cluster can be seen, so nothing can be said of its nodes', {
-      hint: '`proxwarden doctor` says why',
+    throw new FailedError('cannot audit the nodes because no cluster is reachable with quorum', {
+      hint: 'run `proxwarden doctor` to see why',
     });
   printWarnings(io, inventory.warnings);
   const nodes = auditOf({ ...diagnosis, observation: facts.observation, only, now: facts.at });

@@ -63,7 +63,7 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
       kind: 'note',
       level: 'warn',
       container: null,
-      text: `whether a failover would work can't be looked at: ${messageOf(error)}`,
+      text: `the daily check could not verify that a failover would work: ${messageOf(error)}`,
     });
     return state.update((s) => void (s.ahead = { ...ahead, at: now - DAY_MS + RETRY_MS }));
   }

@@ -49,5 +49,5 @@ function pickGuests({ guests }: Inventory, subset: Inventory): Record<string, Pr
 
 /** A passing result for a check that is not run, since current failures don't affect predictions. */
 function assumedPass({ label }: ProbeSpec): ProbeResult {
-  return { probe: label, ok: true, answered: true, latencyMs: null, reason: 'not asked', attempts: 0 };
+  return { probe: label, ok: true, answered: true, latencyMs: null, reason: 'not checked', attempts: 0 };
 }

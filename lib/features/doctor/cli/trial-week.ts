@@ -50,7 +50,7 @@ export async function reportTrialWeek(
     kind: 'note',
     level: 'info',
     container: null,
-    title: 'ProxWarden has watched for a week',
+    title: 'ProxWarden has monitored your guests for a week',
     text: trialText({
       events: recordedEvents(state.local).events,
       guests,

@@ -27,7 +27,7 @@ export function checkBackupFrequency({ clusters }: DoctorContext): DoctorFinding
       const step = names.length === 0 ? null : proposeSchedule(cluster, job);
       if (step === null) return [];
       const about = { cluster: cluster.name, kind: 'cluster', name: cluster.name } as const;
-      const text = `the backups that job ${job.id} makes of ${listed(names)} are up to ${formatDuration(step.gapMs)} apart: so much data is lost at worst when a node dies`;
+      const text = `job ${job.id} leaves up to ${formatDuration(step.gapMs)} between backups of ${listed(names)}, so a node failure could lose that much data`;
       return [
         finding(
           'backup-more-often',
@@ -144,7 +144,7 @@ function advice(
 ): [string, string[]] {
   const { hours, schedule, keep, isServer, busyMs, bytes, free } = step;
   const every = hours === 1 ? 'every hour' : `every ${hours} hours`;
-  const busy = `${formatDuration(Math.max(busyMs, 1000))} of work each time`;
+  const busy = `${formatDuration(Math.max(busyMs, 1000))} per run`;
   const more = [
     ...(isServer ? ['--pbs-change-detection-mode metadata'] : []),
     ...(leftOut.length === 0 ? [] : [`--exclude ${leftOut.join(',')}`]),
@@ -159,15 +159,15 @@ function advice(
           ].join(' '),
         ];
   const without =
-    command.length === 0 || leftOut.length === 0 ? '' : '. Standbys and test copies are left out';
+    command.length === 0 || leftOut.length === 0 ? '' : '. The command excludes standbys and test copies';
   if (!isServer)
     return [
-      `back up ${every}, and go on keeping all days that are kept now: ${busy}, and up to ${formatSize(bytes)} more on ${storage ?? ''}, where ${formatSize(free)} are free${without}`,
+      `back up ${every} and keep the current daily backups (${busy}, up to ${formatSize(bytes)} more on ${storage ?? ''}, which has ${formatSize(free)} free)${without}`,
       command,
     ];
-  const own = keep === null ? `; then let the job run at \`${schedule}\` (Datacenter → Backup)` : '';
+  const own = keep === null ? `, then set the job's schedule to \`${schedule}\` (Datacenter → Backup)` : '';
   return [
-    `back up ${every}: a backup server stores only what has changed, so that costs little (at most ${busy}). First look at the server’s own prune jobs, which can’t be seen from here: they, too, have to keep ${keep?.hourly ?? 24 / hours} by the hour (keep-hourly)${own}${without}`,
+    `back up ${every}; this is cheap because a backup server stores only changes (at most ${busy}). ProxWarden cannot see the server's prune jobs, so first check that they keep ${keep?.hourly ?? 24 / hours} hourly backups (keep-hourly)${own}${without}`,
     command,
   ];
 }

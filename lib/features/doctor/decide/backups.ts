@@ -30,7 +30,7 @@ export function checkBackups(context: DoctorContext): DoctorFinding[] {
         return passed.map((found) => ({
           ...found,
           level: 'fail' as const,
-          text: `it has no backup, and ${found.text}`,
+          text: `the guest has no backup, and ${found.text}`,
         }));
       return [
         ...passed,
@@ -46,8 +46,16 @@ export function checkBackups(context: DoctorContext): DoctorFinding[] {
 function checkPassthroughDisks({ at, detail }: GuestContext, about: Subject): DoctorFinding[] {
   const disks = at === null || detail === null ? null : passthroughDisks(at.vmid, detail.config.mounts);
   if (disks === null) return [];
-  const text = `a backup copies all of its passed-through disks: ${disks.names}`;
-  return [finding('backup-passed-disk', about, text, `exclude them, on ${at?.node ?? ''}`, disks.commands)];
+  const text = `a backup would include the full contents of its passed-through disks: ${disks.names}`;
+  return [
+    finding(
+      'backup-passed-disk',
+      about,
+      text,
+      `exclude the disks; on ${at?.node ?? ''}, run:`,
+      disks.commands,
+    ),
+  ];
 }
 
 /** The newest backup, as a failover would choose it. */
@@ -65,8 +73,8 @@ function checkNewestBackup(
       finding(
         'backup-unusable',
         about,
-        `the list of backups can't be read: ${unread}`,
-        `see to ${backup.storage}: without its list nothing comes back from a dead node`,
+        `cannot list the backups: ${unread}`,
+        `check storage ${backup.storage}; without the list, no guest can be restored after a node failure`,
       ),
     ];
   if (choice.tooOld !== null)
@@ -74,8 +82,8 @@ function checkNewestBackup(
       finding(
         'backup-old',
         about,
-        `its newest usable backup is ${formatDuration(now - choice.tooOld.at)} old, and backup.maxAge is ${formatDuration(backup.maxAgeMs)}`,
-        'make one now, and see to its scheduled job',
+        `the newest usable backup is ${formatDuration(now - choice.tooOld.at)} old, and backup.maxAge is ${formatDuration(backup.maxAgeMs)}`,
+        'check the backup job, and create a backup now:',
         make,
       ),
     ];
@@ -94,8 +102,8 @@ function checkNewestBackup(
     finding(
       'backup-unusable',
       about,
-      `none of its ${backups.length} backups on ${backup.storage} may be used: ${reasons.join('; ')}`,
-      'make a new one; whatever makes them unusable has to be mended as well',
+      `no backup on ${backup.storage} is usable (${backups.length} found): ${reasons.join('; ')}`,
+      'fix the cause, then create a new backup:',
       make,
     ),
   ];
@@ -113,8 +121,8 @@ function checkExcludedPaths(
     finding(
       'backup-leaves-out',
       about,
-      `/etc/vzdump.conf of ${at?.node ?? ''} leaves ${listed(paths)} out of every backup: no copy has it`,
-      'take it out of exclude-path there and make a new backup, or accept it: failover.acceptLoss: [exclude-path]',
+      `/etc/vzdump.conf on ${at?.node ?? ''} excludes ${listed(paths)} from every backup, so a copy would lack that data`,
+      'edit exclude-path in that file and create a new backup, or accept the loss with failover.acceptLoss: [exclude-path]',
     ),
   ];
 }
@@ -132,8 +140,8 @@ function checkDamagedBackups(
           finding(
             'backup-damaged',
             about,
-            `restores have broken off in ${listed(broken)}: no failover uses ${broken.length === 1 ? 'it' : 'them'} again`,
-            'look after the storage that wrote it, then remove it',
+            `restores from ${listed(broken)} failed partway, so failovers no longer use ${broken.length === 1 ? 'this backup' : 'these backups'}`,
+            'check the backup storage, then delete the damaged backups:',
             broken.map((volid) => `pvesm free ${volid}`),
           ),
         ]),
@@ -143,8 +151,8 @@ function checkDamagedBackups(
           finding(
             'backup-small',
             about,
-            `a failover would use ${choice.chosen.volid}, and ${choice.doubt}`,
-            'make a new one, and read the log of the job that made this one',
+            `a failover would use ${choice.chosen.volid}, but ${choice.doubt}`,
+            'read the log of the job that created this backup, and create a new one:',
             [`proxwarden backup ${name}`],
           ),
         ]),
@@ -161,10 +169,12 @@ function checkBackupJobs(
   const { backup } = guest;
   const covering = facts.jobs.filter((job) => job.guests.includes(at.vmid));
   const enabled = covering.filter((job) => job.enabled);
-  const fix = 'Datacenter → Backup in the web interface';
+  const fix = 'Datacenter → Backup';
   if (enabled.length === 0 && covering.length === 0 && gap !== undefined)
     return [
-      finding('backup-job-missing', about, gap.what, `let that job cover it, too: ${fix}`, [gap.command]),
+      finding('backup-job-missing', about, gap.what, `add the guest to that job (${fix}), or run:`, [
+        gap.command,
+      ]),
     ];
   if (enabled.length === 0)
     return covering.length > 0
@@ -172,16 +182,16 @@ function checkBackupJobs(
           finding(
             'backup-job-disabled',
             about,
-            `the job that backs it up (${listed(jobIds(covering))}) is disabled: its backups only get older`,
-            `enable it: ${fix}`,
+            `the guest's backup job (${listed(jobIds(covering))}) is disabled`,
+            `enable the job (${fix})`,
           ),
         ]
       : [
           finding(
             'backup-job-missing',
             about,
-            'no scheduled job backs it up: its backups only get older',
-            `add it to one that writes to ${backup.storage}: ${fix}; or let this command offer one`,
+            'no backup job includes the guest',
+            `add the guest to a job that writes to ${backup.storage} (${fix}), or create a job with:`,
             ['proxwarden init'],
           ),
         ];
@@ -191,8 +201,8 @@ function checkBackupJobs(
       finding(
         'backup-job-elsewhere',
         about,
-        `its job (${listed(enabled.map((j) => `${j.id} to ${j.storage ?? 'a folder'}`))}) does not write to ${backup.storage}, where a failover looks`,
-        'set backup.storage to where they are, or let the job write there',
+        `the backup job (${listed(enabled.map((j) => `${j.id} to ${j.storage ?? 'a directory'}`))}) does not write to ${backup.storage}, the storage that a failover restores from`,
+        `set backup.storage to the job's storage, or change the job to write to ${backup.storage}`,
       ),
     ];
   return [
@@ -218,8 +228,8 @@ function checkFrequency(jobs: readonly BackupJob[], maxAgeMs: number, about: Sub
         finding(
           'backup-job-rare',
           about,
-          `its job (${listed(jobs.map((j) => `${j.id}, ${j.schedule ?? ''}`))}) leaves up to ${formatDuration(best)} between two backups, and backup.maxAge is ${formatDuration(maxAgeMs)}: in between a failover is blocked`,
-          'let it run more often, or raise backup.maxAge',
+          `the backup job (${listed(jobs.map((j) => `${j.id}, ${j.schedule ?? ''}`))}) leaves up to ${formatDuration(best)} between backups; a failover would be blocked whenever the newest is older than backup.maxAge (${formatDuration(maxAgeMs)})`,
+          'run the job more often, or raise backup.maxAge',
         ),
       ];
 }
@@ -238,8 +248,8 @@ function checkRetention(
     finding(
       'backup-job-prunes',
       about,
-      `its job (${listed(jobIds(strict))}) keeps one backup: a bad new one replaces the last good one`,
-      'keep at least two (retention of the job, or of its storage)',
+      `the backup job (${listed(jobIds(strict))}) keeps only one backup, so a bad backup would replace the last good one`,
+      'set the retention of the job or its storage to at least two backups',
     ),
   ];
 }
@@ -259,7 +269,7 @@ function checkJobSelection(jobs: readonly BackupJob[], about: Subject): DoctorFi
       finding(
         'backup-job-not-copies',
         about,
-        `its job (${limited.id}) runs on ${limited.node ?? ''} only, so it will not back up a copy on another node`,
+        `the backup job (${limited.id}) runs only on ${limited.node ?? ''}, so it would not back up a copy on another node`,
         'use a job for all guests on all nodes, or run the command that ProxWarden reports after the failover',
       ),
     ];
@@ -268,8 +278,8 @@ function checkJobSelection(jobs: readonly BackupJob[], about: Subject): DoctorFi
         finding(
           'backup-job-not-copies',
           about,
-          `its job (${listed(jobIds(jobs))}) names vmids: after a failover its copy, under another vmid, is not backed up by it`,
-          'a job of all guests, or of a pool that the copy is then put into, goes on',
+          `the backup job (${listed(jobIds(jobs))}) selects guests by vmid, so it would not back up a copy with a new vmid`,
+          'use a job for all guests, or a job for a pool and add the copy to that pool after a failover',
         ),
       ]
     : [];

@@ -7,7 +7,7 @@ import { finding, type ClusterContext, type GuestContext, type DoctorContext } f
 export const BOOT_RISKS: readonly FindingId[] = ['boot-hold-missing', 'boot-hold-unverified', 'boot-qdevice'];
 
 const RISK =
-  'a node that missed a failover and boots before the others starts its originals beside their copies (split-brain)';
+  'a node that missed a failover and boots before the others would start its originals while their copies run (split-brain)';
 
 export function checkBootHold({ clusters }: DoctorContext): DoctorFinding[] {
   return clusters.flatMap((cluster) =>
@@ -60,8 +60,8 @@ function checkMissingHold(cluster: ClusterContext): DoctorFinding[] {
       finding(
         'boot-hold-unverified',
         clusterSubject(cluster),
-        `the boot hold is not verified on ${listed(unverified)}, since ${config.shell === null ? 'a token cannot see its file' : 'no root shell responds there'}. Without it, ${RISK}`,
-        'unless it is installed, print the command to paste on each node:',
+        `cannot verify the boot hold on ${listed(unverified)} because ${config.shell === null ? 'an API token cannot read its file' : 'the root shell does not respond'}. Without the boot hold, ${RISK}`,
+        'if it is not installed, print the command to paste on each node:',
         [`${command} --print`],
       ),
     );
@@ -74,7 +74,7 @@ function checkQDeviceBoot(cluster: ClusterContext): DoctorFinding[] {
     finding(
       'boot-qdevice',
       clusterSubject(cluster),
-      'with the QDevice, a node that missed a failover gets quorum alone and starts its originals with old data. The boot hold does not prevent that',
+      'with the QDevice, a node that missed a failover can reach quorum alone and start its originals with old data. The boot hold does not prevent that',
       'keep a failed node powered off unless the other node is online',
     ),
   ];

@@ -49,13 +49,13 @@ function checkUnlistedGuests(
       !listedHere.some((c) => lowestEpochOf(c, name, g.vmid) !== null),
   );
   if (others.length === 0) return [];
-  const names = listed(others.map((g) => `${g.name || 'no name'} (${guestLabel(g)})`));
+  const names = listed(others.map((g) => `${g.name || 'unnamed'} (${guestLabel(g)})`));
   return [
     finding(
       'unlisted',
       about,
-      `not in the inventory, so nobody looks after it: ${names}`,
-      'add what matters:',
+      `not in the inventory, and therefore not protected: ${names}`,
+      'add the guests that you want to protect:',
       ['proxwarden init'],
     ),
   ];
@@ -73,10 +73,10 @@ function checkVisibility(
     finding(
       'cluster-unseen',
       about,
-      `no node with quorum answers: ${why.join('; ') || 'no endpoint has quorum'}`,
+      `no node with quorum responds: ${why.join('; ') || 'no endpoint has quorum'}`,
       context.facts.observation.clusters[name]?.leftAlone === undefined
-        ? 'without quorum nothing is failed over; on a node:'
-        : 'check-and-failover sees to it when something has to move; on a node:',
+        ? 'no failover is possible without quorum; on a node, run:'
+        : 'check-and-failover restores quorum when a failover needs it; on a node, run:',
       ['pvecm status'],
     ),
   ];
@@ -93,8 +93,8 @@ function checkVersions({ view, facts }: ClusterContext, about: Subject): DoctorF
       finding(
         'version-unsupported',
         about,
-        `${listed(old.map(({ name, version }) => `${name} runs Proxmox VE ${version}`))}: 8 or newer is needed`,
-        'upgrade it',
+        `${listed(old.map(({ name, version }) => `${name} runs Proxmox VE ${version}`))}, but ProxWarden needs version 8 or later`,
+        'upgrade Proxmox VE',
       ),
     );
   const majors = [...new Set(read.map(({ version }) => major(version)))].toSorted((a, b) => a - b);
@@ -103,8 +103,8 @@ function checkVersions({ view, facts }: ClusterContext, about: Subject): DoctorF
       finding(
         'version-mixed',
         about,
-        `the nodes run Proxmox VE ${listed(read.map(({ name, version }) => `${version} (${name})`))}: a backup of a newer one may not restore on an older one`,
-        'end the upgrade',
+        `the nodes run Proxmox VE ${listed(read.map(({ name, version }) => `${version} (${name})`))}; a backup from a newer version may not restore on an older one`,
+        'finish the upgrade on all nodes',
       ),
     );
   const fresh = [...new Set(read.map(({ version }) => version).filter(isNewerThanTested))];
@@ -113,7 +113,7 @@ function checkVersions({ view, facts }: ClusterContext, about: Subject): DoctorF
       finding(
         'version-unmeasured',
         about,
-        `Proxmox VE ${listed(fresh)}: what ProxWarden knows was measured on 8.4 and 9.1; ${fresh.every(isGuardTestedOn) ? 'it takes this one to do as 9.1 does' : 'the guard against a returning original counts as absent (a failover from a dead node needs failover.autostart: proxwarden)'}`,
+        `ProxWarden was tested with Proxmox VE 8.4 and 9.1, not ${listed(fresh)}; ${fresh.every(isGuardTestedOn) ? 'it assumes the behavior of 9.1' : 'it does not rely on the autostart block, so a failover from a failed node needs failover.autostart: proxwarden'}`,
       ),
     );
   return found;
@@ -140,11 +140,11 @@ function checkStandalone(
       'standalone',
       about,
       failedGate.length === 0
-        ? "it is a stand-alone node: when it dies, no other node can say so, and it is not powered off by itself: a person's word (`fence confirm`) or a plug that reads off is needed"
-        : `it is a stand-alone node: what fails on it is restarted in place; when it dies, nothing takes over ${listed(failedGate.map((c) => c.guest.name))}`,
+        ? 'no other node can report the failure of this stand-alone node, and it is not fenced automatically; a failover would need your confirmation (`proxwarden fence confirm`) or a plug that reports power off'
+        : `this is a stand-alone node, so failed guests are restarted in place; if the node failed, no other node would take over ${listed(failedGate.map((c) => c.guest.name))}`,
       failedGate.length === 0
         ? null
-        : 'name a node of another cluster, or another stand-alone one: nodes: [CLUSTER/NODE]',
+        : 'add another stand-alone node, or a node of another cluster, as a target (nodes: [CLUSTER/NODE])',
     ),
   ];
 }
@@ -160,20 +160,29 @@ function checkNodes(
       const seenAt = state.lastSeenOnline[`${name}/${node.name}`] ?? 0;
       return [
         poweredOffTime(state, `${name}/${node.name}`, seenAt) === null
-          ? finding('node-offline', about, 'it is offline', 'bring it back, or take it out of the inventory')
+          ? finding(
+              'node-offline',
+              about,
+              'the node is offline',
+              'bring it back online, or remove it from the inventory',
+            )
           : finding(
               'node-offline',
               about,
-              'it had died, and ProxWarden has switched it off',
-              `see why it died, then ${powerOnAdvice(inventory, place)}`,
+              'the node failed, and ProxWarden powered it off',
+              `find out why it failed, then ${powerOnAdvice(inventory, place)}`,
             ),
       ];
     }
     if (node.apiAnswers !== true)
       return [
-        finding('node-offline', about, 'it is in the cluster, and its API does not answer', 'on it:', [
-          'systemctl restart pveproxy pvedaemon',
-        ]),
+        finding(
+          'node-offline',
+          about,
+          'the node is online, but its API does not respond',
+          `on ${node.name}, run:`,
+          ['systemctl restart pveproxy pvedaemon'],
+        ),
       ];
     const offset = facts.nodes.find((n) => n.name === node.name)?.clockOffsetMs ?? 0;
     const off = Math.abs(offset);
@@ -183,8 +192,8 @@ function checkNodes(
         ...finding(
           'clock-off',
           about,
-          `its clock is ${formatDuration(off)} ${offset > 0 ? 'ahead of' : 'behind'} this machine's${off < CLOCK_FAIL_MS ? '' : ': ages of backups are wrong, and those “in the future” are refused'}`,
-          'let both follow NTP; on the one that is wrong:',
+          `the node's clock is ${formatDuration(off)} ${offset > 0 ? 'ahead of' : 'behind'} the ProxWarden host's${off < CLOCK_FAIL_MS ? '' : ', so backup ages are wrong and backups dated in the future are rejected'}`,
+          'enable NTP on both machines, and check their clocks with:',
           ['chronyc tracking', 'timedatectl'],
         ),
         level: off < CLOCK_FAIL_MS ? 'warn' : 'fail',
@@ -206,8 +215,8 @@ function checkLimits({ name, containers }: ClusterContext, { inventory }: Doctor
           finding(
             'limits-low',
             { cluster: name, kind: 'node', name: node },
-            `${on.length} ${guestNoun(on.flatMap(({ at }) => at ?? []))}s on it are failed over on the cluster's word (proof: offline-accepted), and limits.failoversPerHour is ${failoversPerHour}: the others would wait for an hour`,
-            'raise limits.failoversPerHour, or spread them',
+            `${on.length} ${guestNoun(on.flatMap(({ at }) => at ?? []))}s on this node use proof: offline-accepted, but limits.failoversPerHour is ${failoversPerHour}, so the rest would wait for an hour`,
+            'raise limits.failoversPerHour, or spread the guests over more nodes',
           ),
         ],
   );

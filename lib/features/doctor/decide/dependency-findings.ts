@@ -30,7 +30,7 @@ export function checkDependencies({ inventory, facts, clusters }: DoctorContext)
               finding(
                 'alerts-on-node',
                 about,
-                `no alert arrives while ${node} is down: ${lossText(alert)}`,
+                `no alert would arrive while ${node} is down because ${lossText(alert)}`,
                 lossAdvice(alert),
               ),
             ]),

@@ -41,7 +41,7 @@ export function lossAdvice({ kind, role, host, machine: { node } }: Loss): strin
     host: 'run ProxWarden on a machine outside the cluster, such as a Raspberry Pi or the NAS',
     qdevice: 'run corosync-qnetd on a machine outside the cluster',
     endpoint: 'list the nodes’ own addresses under api.endpoints',
-    fence: `switch the plug of ${node} directly (\`shelly\`, \`tasmota\`), or through a machine that does not run on ${node}`,
+    fence: `control the plug of ${node} directly (\`shelly\`, \`tasmota\`), or through a machine that does not run on ${node}`,
     storage: `use a storage whose server does not run on ${node} for the guests of ${node}`,
     canary: 'use canaries outside the cluster',
     notification: `add a notification target that does not run on ${node}`,

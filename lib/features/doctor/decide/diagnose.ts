@@ -150,15 +150,15 @@ function clusterLines(cluster: ClusterContext, context: DoctorContext): Line[] {
       'cluster',
       name,
       view === null
-        ? 'not seen'
+        ? 'not reachable'
         : `Proxmox VE ${view.version ?? '?'}, ${view.standalone ? 'a stand-alone node' : `quorate, ${quorate} of ${view.nodes.length} nodes online${facts.qdevice === null || facts.qdevice === 'unread' ? '' : ' and a QDevice'}`}`,
     ),
-    at('credential', facts.tokenId ?? 'token', 'holds what is needed', facts.privileges !== null),
+    at('credential', facts.tokenId ?? 'token', 'has the required privileges', facts.privileges !== null),
     ...facts.endpoints.map((e) =>
       at(
         'endpoint',
         e.endpoint,
-        `${e.node ?? ''}${e.certificate === null ? '' : `, certificate for ${formatDuration(e.certificate.expires - context.facts.at)} more`}`,
+        `${e.node ?? ''}${e.certificate === null ? '' : `, certificate valid for ${formatDuration(e.certificate.expires - context.facts.at)}`}`,
         e.ok,
       ),
     ),
@@ -184,15 +184,15 @@ function nodeSummary({ view, facts, config }: ClusterContext, name: string): str
   const offset = facts.nodes.find((n) => n.name === name)?.clockOffsetMs;
   const fences = (config.nodes[name]?.fence ?? []).map((f) => {
     const read = view?.fences.find((r) => r.node === name && r.driver === fenceName(f));
-    return f.driver === 'manual' ? 'a person' : `${fenceName(f)} (${read?.power ?? 'not read'})`;
+    return f.driver === 'manual' ? 'manual' : `${fenceName(f)} (${read?.power ?? 'not read'})`;
   });
   return [
     node?.online === true ? 'online' : 'offline',
     ...(free === null ? [] : [`${formatSize(free)} of memory free`]),
     ...(offset == null
       ? []
-      : [Math.abs(offset) < 1000 ? 'clock right' : `clock off by ${formatDuration(Math.abs(offset))}`]),
-    fences.length === 0 ? 'no fence' : `fence: ${fences.join(', ')}`,
+      : [Math.abs(offset) < 1000 ? 'clock in sync' : `clock off by ${formatDuration(Math.abs(offset))}`]),
+    fences.length === 0 ? 'no fence device' : `fence: ${fences.join(', ')}`,
   ].join(', ');
 }
 
@@ -235,8 +235,8 @@ function guestSummary(
   const drilled = facts.drilled?.[guest.name];
   return [
     where,
-    guest.failover.auto ? 'automatic' : 'by hand',
-    `may go to ${places.join(', ') || 'no node'}`,
+    guest.failover.auto ? 'automatic failover' : 'manual failover',
+    places.length === 0 ? 'no target node' : `can move to ${places.join(' or ')}`,
     backup === null ? 'no usable backup' : `backup ${formatSpan(facts.at - backup.at)} old`,
     ...(drilled === undefined || drilled.last.failure !== null ? [] : [drillHistoryText(drilled, facts.at)]),
     ...(at === null || cluster.view === null

@@ -38,8 +38,8 @@ function checkDrillPrivileges(cluster: ClusterContext): DoctorFinding[] {
     finding(
       'drill-right',
       about,
-      `it may not make test copies, so nobody knows whether ${listed(wanted.map(({ guest }) => guest.name))} would come back`,
-      'this gives it a pool for them, with the password of root:',
+      `the token lacks the privileges for test restores, so the backups of ${listed(wanted.map(({ guest }) => guest.name))} cannot be tested`,
+      'grant it a pool for test copies (asks for the root password):',
       [grantPrivilegesCommand(cluster)],
     ),
   ];
@@ -58,7 +58,7 @@ function checkFailedDrills(
         'drill-failed',
         about,
         drillHistoryText(drilled, facts.at),
-        'when it is mended, test it again:',
+        'fix the cause, then repeat the test restore:',
         [`proxwarden drill ${name}`],
       ),
     ];
@@ -78,8 +78,8 @@ function checkUnknownTestCopies({ name, view }: ClusterContext, { facts }: Docto
       finding(
         'drill-left',
         { cluster: name, kind: 'node', name: node },
-        `${guestLabel({ vmid, type })} is a test copy, and no test that is known here is at work on it`,
-        `check-and-failover deletes it a day after its test; sooner, if no other machine runs \`proxwarden drill\` now, on ${node}:`,
+        `${guestLabel({ vmid, type })} is a leftover test copy; no known test restore is using it`,
+        `check-and-failover deletes it a day after its test. To delete it now, make sure that no other host is running \`proxwarden drill\`, then run on ${node}:`,
         [`${guestCommand({ vmid, type }, 'stop')}; ${guestCommand({ vmid, type }, 'destroy')}`],
       ),
     );
@@ -98,8 +98,8 @@ function checkInterruptedRestores({ name, view }: ClusterContext, { facts }: Doc
       finding(
         'restore-left',
         { cluster: name, kind: 'node', name: node },
-        `${guestLabel({ vmid, type })} is what a cut restore has left, and its disks take room`,
-        `if no other machine runs \`proxwarden drill\` or refreshes a standby now, on ${node}:`,
+        `${guestLabel({ vmid, type })} is a leftover of an interrupted restore, and its disks use space`,
+        `make sure that no other host is running \`proxwarden drill\` or refreshing a standby, then run on ${node}:`,
         [`${guestCommand({ vmid, type }, 'unlock')} && ${destroyPartialCopyCommand({ vmid, type })}`],
       ),
     );

@@ -83,7 +83,7 @@ function groupText(
   findings: Diagnosis['findings'],
 ): { readonly title: string; readonly text: string } {
   const names = listed(ones.map(({ container }) => container));
-  const title = `${names} would not be failed over if ${ones.length > 1 ? 'their nodes' : 'its node'} died now`;
+  const title = `${names} would not be failed over if ${ones.length > 1 ? 'their nodes' : 'its node'} failed now`;
   const cause = ones[0]?.cause;
   if (cause !== undefined) return { title, text: `${cause.text} → ${cause.fix}` };
   // The cluster can't afford to lose another node, usually because one is already down.
@@ -94,15 +94,24 @@ function groupText(
   if (!noQuorum) return { title, text: reasonOf(ones) };
   const unheard = findings.find(({ id }) => id === 'qdevice-unheard');
   if (unheard !== undefined)
-    return { title, text: `on ${unheard.name}, ${unheard.text} → \`${unheard.commands.join()}\` there` };
+    return {
+      title,
+      text: `on ${unheard.name}, ${unheard.text} → run \`${unheard.commands.join()}\` on that node`,
+    };
   const device = findings.find(({ id }) => id === 'qdevice-lost');
   if (device !== undefined)
-    return { title, text: `${device.text} → bring it back (\`proxwarden doctor\` shows how)` };
+    return {
+      title,
+      text: `${device.text} → bring the QDevice back online (\`proxwarden doctor\` shows how)`,
+    };
   return down === ''
-    ? { title, text: 'the rest would have no quorum → add a third vote (`proxwarden doctor` shows how)' }
+    ? {
+        title,
+        text: 'the remaining nodes would have no quorum → add a QDevice (`proxwarden doctor` shows how)',
+      }
     : {
-        title: `${down} is down: if one more node died, nothing could be failed over`,
-        text: `the rest would have no quorum → bring ${down} back`,
+        title: `${down} is down: if another node failed, no failover would be possible`,
+        text: `the remaining nodes would have no quorum → bring ${down} back online`,
       };
 }
 
@@ -113,8 +122,8 @@ function reasonOf(ones: readonly Consequence[]): string {
   // Data loss is still avoidable, since there is time for a new backup.
   const flip =
     gate?.gate === 'backup'
-      ? `\`proxwarden backup ${first.container}\`, and see why no job makes them`
+      ? `run \`proxwarden backup ${first.container}\`, and check its backup job`
       : (gate?.flip ?? null);
-  const more = ones.length > 1 ? ' (`proxwarden doctor` says it of each)' : '';
+  const more = ones.length > 1 ? ' (`proxwarden doctor` has details for each guest)' : '';
   return `${first.decision.why}${flip === null ? '' : ` → ${flip}`}${more}`;
 }

@@ -42,14 +42,14 @@ function checkResponse(
     if (endpoint.failure === 'auth' || (endpoint.failure === 'tls' && couldShareCertificate(cluster)))
       return [];
     if (endpoint.failure !== 'tls' && isOfFailedNode(context, cluster, endpoint)) return [];
-    const error = endpoint.error ?? 'no answer';
+    const error = endpoint.error ?? 'no response';
     return endpoint.failure === 'tls'
       ? [
           finding(
             'tls-mismatch',
             about,
             error,
-            'compare its fingerprint or CA with the inventory; on that node:',
+            'compare the fingerprint or CA with the inventory; on that node, run:',
             ['pvenode cert info'],
           ),
         ]
@@ -59,7 +59,7 @@ function checkResponse(
               'endpoint-silent',
               about,
               error,
-              'correct api.endpoints, or make the node reachable from this machine (port 8006)',
+              'correct api.endpoints, or make the node reachable from the ProxWarden host (port 8006)',
             ),
             level: cluster.facts.endpoints.some((e) => e.ok) ? 'warn' : 'fail',
           },
@@ -72,8 +72,8 @@ function checkResponse(
       finding(
         'endpoint-foreign',
         about,
-        `it is ${endpoint.node}, which is not a node of ${cluster.name} (${listed(known)})`,
-        'one file of the inventory is one cluster: give stand-alone nodes and other clusters a file each',
+        `the endpoint is ${endpoint.node}, which is not a node of ${cluster.name} (${listed(known)})`,
+        'use a separate inventory file for each cluster and each stand-alone node',
       ),
     ];
   if (view !== undefined && view.ok && !view.quorate && cluster.view !== null)
@@ -81,8 +81,8 @@ function checkResponse(
       finding(
         'endpoint-no-quorum',
         about,
-        `${endpoint.node ?? 'it'} has no quorum, and others have: it is cut off from the cluster`,
-        'mend the cluster network of that node; on it:',
+        `${endpoint.node ?? 'the node'} is cut off from the cluster: it has no quorum, but other nodes do`,
+        'fix its cluster network; on that node, run:',
         ['pvecm status'],
       ),
     ];
@@ -131,8 +131,8 @@ function checkPinning(cluster: ClusterContext): DoctorFinding[] {
       finding(
         'tls-insecure',
         about,
-        'certificates are not checked (tls.insecure): whoever is in between gets the token',
-        'copy /etc/pve/pve-root-ca.pem of any node to this machine and set tls: { ca: FILE }',
+        'certificates are not verified (tls.insecure), so anyone who intercepts the connection can steal the token',
+        'copy /etc/pve/pve-root-ca.pem from any node to the ProxWarden host and set tls: { ca: FILE }',
       ),
     ];
   if (config.tls.kind !== 'fingerprint' || !couldShareCertificate(cluster)) return [];
@@ -144,8 +144,8 @@ function checkPinning(cluster: ClusterContext): DoctorFinding[] {
     finding(
       'tls-fingerprint-shared',
       about,
-      `${sha256.length === 1 ? 'one fingerprint is' : `${sha256.length} fingerprints are`} pinned for ${facts.endpoints.length} endpoints, and every node has a certificate of its own: ${listed(others.map((e) => e.endpoint))} can't be used`,
-      'pin each node’s fingerprint (`pvenode cert info` there), or copy /etc/pve/pve-root-ca.pem to this machine and set tls: { ca: FILE }, which holds for all nodes',
+      `${sha256.length === 1 ? 'one fingerprint is' : `${sha256.length} fingerprints are`} pinned for ${facts.endpoints.length} endpoints, but each node has its own certificate, so ${listed(others.map((e) => e.endpoint))} cannot be used`,
+      'pin the fingerprint of each node (`pvenode cert info` shows it), or copy /etc/pve/pve-root-ca.pem to the ProxWarden host and set tls: { ca: FILE }, which covers all nodes',
     ),
   ];
 }
@@ -163,8 +163,8 @@ function checkCertificate(cluster: ClusterContext, endpoint: EndpointFacts, now:
         ...finding(
           'tls-expires',
           about,
-          'its certificate is from a public authority and pinned by fingerprint, so this machine will refuse the node after the next renewal',
-          `add its name to api.tls: names: [${name}]`,
+          'the certificate is from a public CA but pinned by fingerprint, so ProxWarden will reject the node after the next renewal',
+          `add its name under api.tls (names: [${name}])`,
         ),
         level: 'warn',
       },
@@ -178,8 +178,8 @@ function checkCertificate(cluster: ClusterContext, endpoint: EndpointFacts, now:
         ...finding(
           'tls-expires',
           about,
-          `its certificate ${when}; Proxmox VE renews it two weeks before its end, the new one has another fingerprint, and this machine then refuses the node`,
-          'copy /etc/pve/pve-root-ca.pem of any node to this machine and set tls: { ca: FILE }, which holds for years',
+          `the pinned certificate ${when}; Proxmox VE renews it two weeks before it expires, and ProxWarden will then reject the new fingerprint`,
+          'copy /etc/pve/pve-root-ca.pem from any node to the ProxWarden host and set tls: { ca: FILE }, which stays valid for years',
         ),
         level: 'warn',
       },
@@ -190,8 +190,8 @@ function checkCertificate(cluster: ClusterContext, endpoint: EndpointFacts, now:
       ...finding(
         'tls-expires',
         about,
-        `its certificate ${when}${left < 0 || !refused ? '' : ', and is then refused'}`,
-        'Proxmox VE should have renewed it by itself two weeks before its end; on that node:',
+        `the certificate ${when}${left < 0 || !refused ? '' : ' and will then be rejected'}`,
+        'Proxmox VE should have renewed it two weeks before it expires; on that node, run:',
         ['pvecm updatecerts --force', 'pvenode cert info'],
       ),
       level: left < 0 && refused ? 'fail' : 'warn',
@@ -217,8 +217,8 @@ function checkRedundancy(cluster: ClusterContext): DoctorFinding[] {
         'endpoint-missing',
         about,
         isSingle
-          ? `${config.endpoints[0] ?? ''} is the only endpoint: when its node dies the cluster can't be asked, and nothing is failed over`
-          : `${listed(without.map((n) => n.name))} ${without.length === 1 ? 'is' : 'are'} not among the endpoints: when the others are down nobody can be asked`,
+          ? `${config.endpoints[0] ?? ''} is the only endpoint; if its node failed, the cluster would be unreachable and no failover would be possible`
+          : `${listed(without.map((n) => n.name))} ${without.length === 1 ? 'is' : 'are'} not in api.endpoints; if the other nodes failed, the cluster would be unreachable`,
         `add to api.endpoints: ${add.join(', ')}`,
       ),
       level: isSingle ? 'fail' : 'warn',

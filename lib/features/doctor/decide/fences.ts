@@ -52,8 +52,8 @@ function checkPowerStates(
             finding(
               'fence-of-nobody',
               about,
-              `it has a fence in the inventory, and ${cluster} has no such node (${listed(view?.nodes.map((n) => n.name) ?? [])})`,
-              'correct its name under nodes',
+              `the inventory has a fence device for this node, but ${cluster} has no such node (its nodes: ${listed(view?.nodes.map((n) => n.name) ?? [])})`,
+              'correct the name under nodes in the inventory',
             ),
           ];
     const reads = view?.fences.filter((f) => f.node === name && f.driver !== 'manual') ?? [];
@@ -64,8 +64,8 @@ function checkPowerStates(
           finding(
             'fence-silent',
             about,
-            `its ${read.driver} fence can't be read: ${read.detail}`,
-            'without an answer the node is never taken for off; see the device, then',
+            `cannot read the ${read.driver} fence device: ${read.detail}`,
+            'the node cannot be fenced until the device responds; check the device, then run:',
             [`proxwarden fence status ${cluster}/${name}`],
           ),
         ];
@@ -74,8 +74,8 @@ function checkPowerStates(
           finding(
             'fence-reads-off',
             about,
-            `its ${read.driver} fence says off (${read.detail}), and the node is on: the wrong plug, or the wrong field or value in status`,
-            'it would prove a running node dead; correct it before anything else, then',
+            `the ${read.driver} fence device reports power off (${read.detail}), but the node is online; either the plug is the wrong one, or the field or value under status is wrong`,
+            'fix this first, because a running node would count as fenced; then run:',
             [`proxwarden fence status ${cluster}/${name}`],
           ),
         ];
@@ -96,8 +96,8 @@ function checkAutoPowerOn({ name: cluster, facts }: ClusterContext): DoctorFindi
           finding(
             'fence-wakes',
             nodeSubject(cluster, node),
-            `its plug gives it power after every power cut (${listed(settings)}), also when it had been switched off: it may start alone then, with old copies of what lives elsewhere by now`,
-            'in the settings of the plug: let it return to its last state',
+            `the plug switches on after every power outage (${listed(settings)}), even if the node was fenced; the node could then boot alone and start outdated copies of its guests`,
+            'set the plug to restore its last state after a power outage',
           ),
         ],
   );
@@ -124,8 +124,8 @@ function checkMissingFences({ name: cluster, config, view, containers }: Cluster
           ...finding(
             'fence-not-armed',
             about,
-            `its HA watchdog proves nothing (${read?.detail ?? 'not read'}): if it died now, ${who} ${manual ? 'would wait for your word' : "couldn't be failed over"}`,
-            'it is armed while Proxmox VE runs a guest of that node under HA, on 8.x; or give it a smart plug',
+            `the HA watchdog cannot fence the node (${read?.detail ?? 'not read'}); if the node failed now, ${who} ${manual ? 'would wait for your confirmation' : 'could not be failed over'}`,
+            'add a smart plug; the watchdog is armed only while Proxmox HA manages a guest on this node (Proxmox VE 8)',
           ),
           level: manual ? 'warn' : 'fail',
         },
@@ -136,16 +136,16 @@ function checkMissingFences({ name: cluster, config, view, containers }: Cluster
           finding(
             'fence-missing',
             about,
-            `it has no fence${fences.length === 0 ? '' : ` that proves anything (${fences.map((f) => f.driver).join(', ')} are for people)`}: when it dies ${who} can't be failed over, not even by hand`,
-            `give it a smart plug under nodes.${node}.fence (.github/SETUP.md, step 3), or at least take a person's word: \`fence: [manual]\``,
+            `the node has no fence device${fences.length === 0 ? '' : ` that can prove it is off (only ${fences.map((f) => f.driver).join(', ')})`}; if it failed, ${who} could not be failed over, even manually`,
+            `add a smart plug under nodes.${node}.fence (docs/fencing.md), or allow manual confirmation with \`fence: [manual]\``,
           ),
         ]
       : [
           finding(
             'fence-manual',
             about,
-            `its only fence is a person: when it dies ${who} wait${on.length === 1 ? 's' : ''} until somebody has looked and said so`,
-            'a smart plug would make it automatic',
+            `the node can only be fenced manually; if it failed, ${who} would wait until you confirm that it is off`,
+            'add a smart plug for automatic fencing (docs/fencing.md)',
           ),
         ];
   });
@@ -175,8 +175,8 @@ function checkUnprotectedGuests(
       finding(
         'bystanders',
         nodeSubject(cluster, node),
-        `a fence takes down what else runs on it: ${listed(others.map((g) => `${g.name || 'a guest'} (${guestLabel(g)})`))}`,
-        'nobody starts them elsewhere: protect them, too, if they matter',
+        `fencing the node would also stop these unprotected guests: ${listed(others.map((g) => `${g.name || 'unnamed'} (${guestLabel(g)})`))}`,
+        'protect them too if they must be failed over',
       ),
     ];
   });
@@ -205,9 +205,9 @@ function checkUntestedFences(
         'fence-untried',
         nodeSubject(name, first),
         nodes.length === 1
-          ? `the fence of ${first} has never been tried: it may switch another machine`
-          : `the fences of ${listed(nodes)} have never been tried: they may switch other machines`,
-        'rehearse it some evening: the guests are shut down first, and started again afterwards',
+          ? `the fence device of ${first} has never been tested, and might power off the wrong machine`
+          : `the fence devices of ${listed(nodes)} have never been tested, and might power off the wrong machines`,
+        'run a rehearsal, which shuts the guests down first and starts them again afterward:',
         [`proxwarden rehearse ${first}`],
       ),
       // In a pair, an unverified plug is not switched automatically.
@@ -225,9 +225,9 @@ function checkSuspectFences({ name, config }: ClusterContext, { facts }: DoctorC
             'fence-untried',
             nodeSubject(name, node),
             hasMisreported(facts.state, `${name}/${node}`)
-              ? 'its fence reported off while the node responded, and nobody has rehearsed it since'
-              : 'its fence may be that of another machine: one went down within a minute of a fence, and nobody has rehearsed it since',
-            'until then, what runs there waits for your word when it dies; some evening:',
+              ? 'the fence device reported power off while the node responded, and has not been tested since'
+              : 'the fence device may control another machine, which went down within a minute of fencing; it has not been tested since',
+            'run a rehearsal; until then, a failover from this node would wait for your confirmation:',
             [`proxwarden rehearse ${node}`],
           ),
         ]
@@ -247,8 +247,8 @@ function checkSharedDevices({ clusters }: DoctorContext): DoctorFinding[] {
       finding(
         'fence-shared',
         first,
-        `its plug is that of ${listed(others.map((n) => n.name))} as well (${device}): switching one off takes down the other`,
-        'give each node the address of its own plug',
+        `the node has the same plug as ${listed(others.map((n) => n.name))} (${device}), so fencing one would power off the other`,
+        'use a separate plug for each node, and check the addresses in the inventory',
       ),
     ];
   });

@@ -46,8 +46,8 @@ function missingGuestFindings(
     finding(
       'container-missing',
       about,
-      `vmid ${guest.vmid} is not in cluster ${cluster.name}, or the token may not see it${copies.problems.length > 0 ? ` (${copies.problems.join('; ')})` : ''}`,
-      `correct vmid or cluster (${guest.file}:${guest.line}), or take it out; the token needs VM.Audit on /vms`,
+      `vmid ${guest.vmid} is not in cluster ${cluster.name}, or the token cannot see it${copies.problems.length > 0 ? ` (${copies.problems.join('; ')})` : ''}`,
+      `correct vmid or cluster (${guest.file}:${guest.line}), or remove the entry; the token needs VM.Audit on /vms`,
     ),
   ];
 }
@@ -61,7 +61,7 @@ function lockFinding({ view }: ClusterContext, detail: GuestDetail, about: Subje
   )?.cut;
   if (staleLock === false)
     return {
-      ...finding('container-locked', about, `${what} while a backup is running there`, null),
+      ...finding('container-locked', about, `${what} by a running backup`, null),
       level: 'note',
     };
   if (staleLock === undefined && lock === 'backup')
@@ -69,7 +69,7 @@ function lockFinding({ view }: ClusterContext, detail: GuestDetail, about: Subje
       ...finding(
         'container-locked',
         about,
-        `${what}, and whether its backup is still running could not be verified`,
+        `${what}; cannot verify whether the backup is still running`,
         'run `proxwarden doctor` again when its tasks have ended',
       ),
       level: 'warn',
@@ -77,8 +77,8 @@ function lockFinding({ view }: ClusterContext, detail: GuestDetail, about: Subje
   return finding(
     'container-locked',
     about,
-    `${what}: it can be neither backed up, stopped nor started`,
-    `if no task is at work on it (a lock outlives a crash), on ${node}:`,
+    `${what}, so it cannot be backed up, stopped or started`,
+    `if no task is using the guest (a crash can leave a stale lock), run on ${node}:`,
     [guestCommand(detail, 'unlock')],
   );
 }
@@ -96,7 +96,7 @@ function checkCondition(
         'drift',
         about,
         copies.problems.join('; '),
-        'correct the inventory, or the notes of that copy, then',
+        'correct the inventory or the notes of that copy, then run:',
         [`proxwarden ack ${guest.name}`],
       ),
     );
@@ -106,8 +106,8 @@ function checkCondition(
       finding(
         'hands-off',
         about,
-        `nothing is done for it until somebody has looked: ${record.error.operation} failed ${formatAgo(record.error.at, facts.at)}: ${record.error.reason}`,
-        'look into it, then',
+        `the guest is in the error state, so ProxWarden takes no action on it; ${record.error.operation} failed ${formatAgo(record.error.at, facts.at)}: ${record.error.reason}`,
+        'fix the cause, then run:',
         [`proxwarden ack ${guest.name}`],
       ),
     );
@@ -117,8 +117,8 @@ function checkCondition(
       finding(
         'container-template',
         about,
-        `${guestLabel(detail)} is a template: it never runs`,
-        'correct its vmid',
+        `${guestLabel(detail)} is a template, which cannot run`,
+        'correct the vmid in the inventory',
       ),
     );
   // Restoring a hibernated virtual machine is blocked (target/vm-issues.ts), and unlocking or starting it doesn't help.
@@ -129,8 +129,8 @@ function checkCondition(
       finding(
         'container-stopped',
         about,
-        `${guestLabel(detail)} is stopped${detail.lastTask === null ? '' : `, by ${detail.lastTask.user} (${detail.lastTask.type})`}: one that a person has stopped is left alone`,
-        `start it, or set mode: off; on ${at?.node ?? 'its node'}:`,
+        `${guestLabel(detail)} is stopped${detail.lastTask === null ? '' : ` (${detail.lastTask.type} by ${detail.lastTask.user})`}; ProxWarden does not restart or fail over a manually stopped guest`,
+        `set mode: off, or start the guest on ${at?.node ?? 'its node'}:`,
         [guestCommand(detail, 'start')],
       ),
     );
@@ -139,8 +139,8 @@ function checkCondition(
       finding(
         'auto-off',
         about,
-        'it is watched, and failed over only by hand (failover.auto: false)',
-        'set failover.auto: true when nothing else is left to do here',
+        'automatic failover is off (failover.auto: false), so ProxWarden only alerts',
+        'fix any failures and warnings, then set failover.auto: true',
       ),
     );
   const ha = activeHaEntry(cluster, at);
@@ -149,8 +149,8 @@ function checkCondition(
       finding(
         'ha-managed',
         about,
-        `Proxmox VE's own HA manager runs it (${ha.sid}, ${ha.state}), and two masters are one too many`,
-        'leave it to HA and take it out of the inventory, or',
+        `Proxmox HA manages the guest (${ha.sid}, ${ha.state}), which conflicts with ProxWarden`,
+        'remove the guest from the inventory, or from HA:',
         [`ha-manager remove ${ha.sid}`],
       ),
     );
@@ -175,9 +175,13 @@ function checkHealth(
   const down = at !== null && offlineNodes(context.facts.observation.clusters[at.cluster]).includes(at.node);
   if (bad.length > 0 && down)
     found.push(
-      finding('check-fails', about, `it is down with its node ${at.node}`, 'what it waits for:', [
-        `proxwarden status ${guest.name}`,
-      ]),
+      finding(
+        'check-fails',
+        about,
+        `the guest is down because ${at.node} is offline`,
+        'see what the failover is waiting for:',
+        [`proxwarden status ${guest.name}`],
+      ),
     );
   else if (bad.length > 0)
     found.push({
@@ -186,8 +190,8 @@ function checkHealth(
         about,
         listed(bad.map((p) => `${p.probe}: ${p.reason}`)),
         isOff
-          ? `first ${detail.lock === 'suspended' ? 'wake' : 'start'} it`
-          : 'mend the service or the check: as it is, it counts towards a failover',
+          ? `${detail.lock === 'suspended' ? 'resume' : 'start'} the guest first`
+          : 'fix the service or the check; these failures count toward a failover',
       ),
       level: probesPass(guest, probes) ? 'warn' : 'fail',
     });
@@ -196,8 +200,8 @@ function checkHealth(
       finding(
         'only-runs',
         about,
-        `${STATUS_ONLY_TEXT}: one that hangs stays as it is, and after a failover it has to start and stay up, no more`,
-        'name a port of it in checks, or install qemu-guest-agent in it and write agent: ping',
+        `${STATUS_ONLY_TEXT}; a hang would go unnoticed, and a failover would succeed as soon as the copy stays running`,
+        'add a port under checks, or install qemu-guest-agent in the guest and add agent: ping',
       ),
     );
   // In a lab all addresses are on this machine, and none of them outlives its guest.
@@ -212,8 +216,8 @@ function checkHealth(
       finding(
         'check-elsewhere',
         about,
-        `its checks go to ${listed(foreignHosts)}, and its own address is ${listed(detail.ips)}: ${foreignHosts.every(isLoopback) ? 'a forwarding on this machine' : 'a proxy'} may answer when it is dead, and that blocks a failover`,
-        'let them go to its own address',
+        `the checks use ${listed(foreignHosts)}, but the guest's address is ${listed(detail.ips)}; ${foreignHosts.every(isLoopback) ? 'a port forward on the ProxWarden host' : 'a proxy'} could respond while the guest is down, which would block a failover`,
+        "point the checks at the guest's own address",
       ),
     );
   return found;
@@ -232,12 +236,14 @@ function checkNativeAlternatives(
 ): DoctorFinding[] {
   const found: DoctorFinding[] = [];
   const better =
-    'Proxmox VE’s own HA can restart it elsewhere without the loss since the last backup (three votes needed): `ha-manager add`';
+    'consider Proxmox HA (`ha-manager add`, needs three votes), which can restart the guest on another node without reverting to the last backup';
   if (at !== null && facts.replicated?.includes(at.vmid) === true)
-    found.push(finding('replicated', about, 'it has a storage replication job', better));
+    found.push(finding('replicated', about, 'the guest has a storage replication job', better));
   const storages = new Set(detail?.storages);
   const common = [...storages].filter((id) => view?.storages.some((s) => s.storage === id && s.shared));
   if (storages.size > 0 && common.length === storages.size)
-    found.push(finding('disk-shared', about, `its disks are on shared storage (${listed(common)})`, better));
+    found.push(
+      finding('disk-shared', about, `the guest's disks are on shared storage (${listed(common)})`, better),
+    );
   return found;
 }

@@ -27,8 +27,8 @@ export function checkHost(context: DoctorContext): DoctorFinding[] {
       finding(
         'state-unusable',
         about,
-        `the state folder ${runner.stateDir} can't be used: ${runner.stateProblem}`,
-        'make it writable for the user that runs ProxWarden, or name another one: --state DIR or $PROXWARDEN_STATE',
+        `cannot use the state directory ${runner.stateDir}: ${runner.stateProblem}`,
+        'make it writable for the user that runs ProxWarden, or choose another with --state DIR or $PROXWARDEN_STATE',
       ),
     );
   found.push(
@@ -45,21 +45,23 @@ export function checkHost(context: DoctorContext): DoctorFinding[] {
 function checkStateFilesystem(context: DoctorContext, about: Subject): DoctorFinding[] {
   const { facts } = context;
   const { stateDir, stateFs } = facts.runner;
-  const on = `the state folder ${stateDir} is on ${stateFs.type ?? 'an unknown file system'}`;
-  const useLocalDisk = 'name a folder on a disk of this machine: --state DIR or $PROXWARDEN_STATE';
+  const on = `the state directory ${stateDir} is on ${stateFs.type ?? 'an unknown file system'}`;
+  const useLocalDisk = 'choose a directory on a local disk with --state DIR or $PROXWARDEN_STATE';
   switch (stateFs.kind) {
     case 'own':
       return [];
     case 'cluster':
       return checkSingleHost(context, about);
     case 'refused':
-      return [finding('state-unsafe', about, `${on}: ${stateFs.why}; nothing is done with it`, useLocalDisk)];
+      return [
+        finding('state-unsafe', about, `${on}: ${stateFs.why}; ProxWarden refuses to use it`, useLocalDisk),
+      ];
     case 'volatile':
       return [
         finding(
           'state-volatile',
           about,
-          `${on}, which goes with its container or at the next boot: counts begin anew then, and pauses, maintenance and hands-off are forgotten`,
+          `${on}, which is lost with its container or at the next boot; failure counts, pauses, maintenance and error states would be lost too`,
           useLocalDisk,
         ),
       ];
@@ -68,13 +70,18 @@ function checkStateFilesystem(context: DoctorContext, about: Subject): DoctorFin
         finding(
           'state-shared',
           about,
-          `${on}: runners on several machines may share it; one that dies while it holds the lock, for milliseconds, keeps the others waiting until its machine is back or somebody frees it`,
+          `${on}, so several ProxWarden hosts can share it. If a host fails during the milliseconds in which it holds the lock, the others wait until it recovers or you release the lock`,
           null,
         ),
       ];
     case 'unknown':
       return [
-        finding('state-untried', about, `${on}, which nobody has tried: let one runner alone use it`, null),
+        finding(
+          'state-untried',
+          about,
+          `${on}, which is untested; use it from one ProxWarden host only`,
+          null,
+        ),
       ];
   }
 }
@@ -83,10 +90,10 @@ function checkSchedule({ facts, inventory }: DoctorContext, about: Subject): Doc
   const automatic = Object.values(inventory.guests).filter((c) => c.mode === 'protect' && c.failover.auto);
   if (automatic.length === 0) return [];
   const { lastRunAt: last, recentRuns, everyMs } = facts.state;
-  const fix = 'let it run by itself:';
+  const fix = 'install the service:';
   if (last === null)
     return [
-      finding('cron-never', about, 'check-and-failover has never run with this state folder', fix, [
+      finding('cron-never', about, 'check-and-failover has never run with this state directory', fix, [
         INSTALL_COMMAND,
       ]),
     ];
@@ -96,13 +103,17 @@ function checkSchedule({ facts, inventory }: DoctorContext, about: Subject): Doc
     (c) => slowPollingWarning(c, everyMs ?? measuredIntervalMs(recentRuns)) ?? [],
   );
   if (rare[0] !== undefined)
-    return [finding('cron-rare', about, rare[0], 'every minute it does with', [INSTALL_COMMAND])];
+    return [
+      finding('cron-rare', about, rare[0], 'install the service, which runs every minute:', [
+        INSTALL_COMMAND,
+      ]),
+    ];
   if (age > Math.max(...automatic.map((c) => countLifetimeMs(c, recentRuns))))
     return [
       finding(
         'cron-silent',
         about,
-        `check-and-failover ran last ${formatAgo(facts.at - age, facts.at)}: nothing is watched`,
+        `check-and-failover last ran ${formatAgo(facts.at - age, facts.at)}, so no guest is being monitored`,
         fix,
         [INSTALL_COMMAND],
       ),
@@ -110,7 +121,7 @@ function checkSchedule({ facts, inventory }: DoctorContext, about: Subject): Doc
   return slow[0] === undefined
     ? []
     : [
-        finding('cron-slow', about, slow[0], 'look several times a minute:', [
+        finding('cron-slow', about, slow[0], 'poll several times a minute:', [
           `${INSTALL_COMMAND} --every 10s`,
         ]),
       ];
@@ -122,7 +133,7 @@ function checkAlertTarget({ inventory }: DoctorContext, about: Subject): DoctorF
     finding(
       'notify-none',
       about,
-      'no alert target is set, so ProxWarden cannot notify you of an outage',
+      'no notification target is set, so ProxWarden cannot notify you of an outage',
       'add a target to the inventory, such as `notify: { to: [ ntfy: https://ntfy.sh/SECRET-TOPIC ] }`, then run `proxwarden notify test`',
     ),
   ];
@@ -135,8 +146,8 @@ function checkPause({ facts: { state, at } }: DoctorContext, about: Subject): Do
         finding(
           'paused',
           about,
-          `${pauseText(state.paused, at)}: nothing is failed over`,
-          'end it when the work is done',
+          `${pauseText(state.paused, at)}; no guest is failed over`,
+          'when you are done, run:',
           ['proxwarden unpause'],
         ),
       ];
@@ -155,8 +166,8 @@ function checkHostLocation({ clusters, facts }: DoctorContext, about: Subject): 
         finding(
           'runner-on-node',
           about,
-          `this machine is node ${node.name} of ${cluster.name}: when it dies nobody is left to fail over what runs on it`,
-          'run ProxWarden on a machine that is none of the protected nodes: a Raspberry Pi, the NAS, the QDevice',
+          `ProxWarden runs on node ${node.name} of ${cluster.name}; if that node failed, its guests would not be failed over`,
+          'run ProxWarden outside the protected nodes, such as on a Raspberry Pi, the NAS or the QDevice',
         ),
       );
     for (const { guest, detail } of cluster.containers.filter((c) => c.isProtected))
@@ -168,8 +179,8 @@ function checkHostLocation({ clusters, facts }: DoctorContext, about: Subject): 
           finding(
             'runner-in-container',
             about,
-            `this machine is ${guest.name} (${guestLabel(detail)}) itself: it can't restore itself`,
-            'run ProxWarden outside of what it protects',
+            `ProxWarden runs in ${guest.name} (${guestLabel(detail)}), and cannot fail over its own host`,
+            'run ProxWarden outside the guests that it protects',
           ),
         );
   }
@@ -188,8 +199,8 @@ function checkSingleHost({ facts, inventory }: DoctorContext, about: Subject): D
         finding(
           'runner-alone',
           about,
-          `the nodes share the state, and ${live[0] === undefined ? 'none of them runs' : `only ${live[0]} runs`} check-and-failover: when it dies nobody is left to go on`,
-          'let cron run `proxwarden check-and-failover` on every node',
+          `the nodes share the state, but ${live[0] === undefined ? 'none of them runs check-and-failover' : `only ${live[0]} runs check-and-failover; if it failed, no other node would take over`}`,
+          'run `proxwarden check-and-failover` from cron on every node',
         ),
       ];
 }
@@ -199,14 +210,14 @@ export function checkCanaries(context: DoctorContext): DoctorFinding[] {
     const about: Subject = { cluster: cluster.name, kind: 'canaries', name: 'canaries' };
     const { canaries } = cluster.config;
     const fix =
-      'name things outside of the nodes that answer as long as the runner’s network works: the gateway, the NAS, the backup server';
+      'add canaries that do not depend on the nodes and respond whenever the local network works, such as the gateway, the NAS or the backup server';
     const found: DoctorFinding[] = [];
     if (canaries.length === 0)
       found.push(
         finding(
           'canaries-none',
           about,
-          'there are no canaries: when this machine loses its network every service looks dead to it',
+          'no canaries are set; if the ProxWarden host lost its network, every service would appear to be down',
           fix,
         ),
       );
@@ -215,7 +226,7 @@ export function checkCanaries(context: DoctorContext): DoctorFinding[] {
         finding(
           'canaries-one',
           about,
-          `there is one canary (${canaries[0]?.label ?? ''}): when it alone fails, nothing is done any more`,
+          `only one canary is set (${canaries[0]?.label ?? ''}); if it failed, ProxWarden would take no action`,
           fix,
         ),
       );
@@ -224,7 +235,7 @@ export function checkCanaries(context: DoctorContext): DoctorFinding[] {
         finding(
           'canaries-outside',
           about,
-          'all canaries lie behind one router, on the internet: while that line is down, nothing in the house vouches for this machine’s network but a cluster of three votes or more',
+          'all canaries are on the internet, behind one router; during an internet outage, only a cluster with three or more votes could confirm that the network of the ProxWarden host works',
           fix,
         ),
       );
@@ -236,8 +247,8 @@ export function checkCanaries(context: DoctorContext): DoctorFinding[] {
           finding(
             'canary-silent',
             about,
-            `${label} does not answer (${result.reason}): with half of them silent nothing is done`,
-            'mend it, or take it out of canaries',
+            `${label} does not respond (${result.reason}); ProxWarden takes no action when too few canaries respond`,
+            'fix the canary, or remove it from canaries',
           ),
         );
     }
@@ -275,7 +286,7 @@ function checkCanariesOnNodes(
       finding(
         'canary-inside',
         about,
-        `${listed(affected.map((spec) => spec.label))} ${affected.length === 1 ? 'is' : 'are'} on ${name}: when it dies fewer than half of the canaries answer, and nothing is done`,
+        `${listed(affected.map((spec) => spec.label))} ${affected.length === 1 ? 'is' : 'are'} on ${name}; if that node failed, fewer than half of the canaries would respond, and ProxWarden would take no action`,
         fix,
       ),
     ];
@@ -285,5 +296,5 @@ function checkCanariesOnNodes(
 /** The text for a subject without findings. */
 export function canariesSummary(context: DoctorContext, cluster: string): string {
   const labels = context.clusters.find((c) => c.name === cluster)?.config.canaries.map((c) => c.label) ?? [];
-  return `${listed(labels)} answer${labels.length === 1 ? 's' : ''}`;
+  return `${listed(labels)} respond${labels.length === 1 ? 's' : ''}`;
 }

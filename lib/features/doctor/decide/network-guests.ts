@@ -21,15 +21,15 @@ export function checkNetworkGuests({ clusters, inventory }: DoctorContext): Doct
   return clusters.flatMap((cluster) => {
     const names = [...new Set(requiredHosts(cluster.config).filter((host) => isHostname(host)))];
     const lost = [
-      ...(names.length === 0
-        ? []
-        : [`ProxWarden may not find ${listed(names)}, which the inventory calls by name`]),
-      ...(losesNotifications ? ['nobody is told of it, because all messages go through the internet'] : []),
+      ...(names.length === 0 ? [] : [`ProxWarden might not resolve ${listed(names)}`]),
+      ...(losesNotifications
+        ? ['no alert would arrive, because all notification targets are on the internet']
+        : []),
     ];
     const help = [
-      ...(names.length === 0 ? [] : ['write addresses in place of the names']),
+      ...(names.length === 0 ? [] : ['replace the host names in the inventory with IP addresses']),
       ...(losesNotifications
-        ? ['add a way to tell people that stays in the house, such as your own ntfy']
+        ? ['add a notification target in the local network, such as your own ntfy server']
         : []),
     ];
     return lost.length === 0
@@ -38,7 +38,7 @@ export function checkNetworkGuests({ clusters, inventory }: DoctorContext): Doct
           finding(
             'canary-guest',
             { cluster: cluster.name, kind: 'container', name },
-            `it is the canary ${canary}: if that is your router or name server, then while it is down ${lost.join(', and ')}`,
+            `the guest is the canary ${canary}. If it is your router or name server and it failed, ${lost.join(', and ')}`,
             help.join(', and '),
           ),
         );

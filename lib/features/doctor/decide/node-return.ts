@@ -39,18 +39,18 @@ function checkOriginalAutostart(
   if (obstacle === null || failover.autostart === 'proxwarden') return [];
   const accepted = failover.returnRisk === 'accepted';
   if (accepted && detail?.onboot !== true) return [];
-  const most = `two copies could run for at most about ${formatDuration(reactionMs(guest))}, until the next run has stopped it`;
+  const most = `two copies could run for up to about ${formatDuration(reactionMs(guest))}, until the next run stops the original`;
   const remedy =
-    'failover.autostart: proxwarden (its onboot is off ahead of time, and ProxWarden starts it after a boot)';
+    'set failover.autostart: proxwarden (turns onboot off; ProxWarden starts the guest after a boot)';
   return [
     {
       ...finding(
         'onboot-unguarded',
         about,
-        `its original ${detail?.onboot === true ? 'starts (onboot=1)' : 'could start'} when a dead node returns, and that can't be prevented: ${obstacle.why}${accepted ? `; the inventory accepts that (returnRisk: accepted): ${most}` : ', so a failover from a dead node is blocked'}`,
+        `the original ${detail?.onboot === true ? 'would start (onboot=1)' : 'could start'} when its failed node recovers, and cannot be kept stopped because ${obstacle.why}. ${accepted ? `The inventory accepts this (returnRisk: accepted), so ${most}` : 'A failover from a failed node would be blocked'}`,
         accepted
-          ? `${remedy} rules that out; else, when ${at.node} has died, unplug its network before you power it on`
-          : `${obstacle.fix === null ? '' : `${obstacle.fix}, or set `}${remedy}`,
+          ? `${remedy}, or disconnect ${at.node} from the network before you power it on after a failure`
+          : `${obstacle.fix === null ? '' : `${obstacle.fix}, or `}${remedy}`,
       ),
       level: accepted ? 'note' : 'fail',
     },
@@ -72,8 +72,8 @@ function checkPartitionRisk(
     finding(
       'two-copies',
       about,
-      `if ${at.node} is cut off and lives, two copies run until its link is mended, and then for at most about ${formatDuration(exposure.ms)} more (proof: offline-accepted takes that risk)`,
-      `a fence for ${at.node} and proof: stopped rule that out`,
+      `if ${at.node} were cut off but kept running, two copies would run (split-brain) until its link is restored, and for up to about ${formatDuration(exposure.ms)} longer; proof: offline-accepted accepts this risk`,
+      `to prevent this, add a fence device for ${at.node} and set proof: stopped`,
     ),
   ];
 }
@@ -84,8 +84,8 @@ function checkManagedAutostart({ guest, detail }: GuestContext, about: Subject):
     finding(
       'autostart-ours',
       about,
-      `after a power cut nothing starts it but check-and-failover (autostart: proxwarden)${detail?.onboot === true ? '; it has onboot=1 still, and the next run turns that off' : ''}`,
-      'see that this machine comes back by itself, and needs nothing that runs on the cluster',
+      `after a power outage, only check-and-failover starts the guest (autostart: proxwarden)${detail?.onboot === true ? '; it still has onboot=1, which the next run turns off' : ''}`,
+      'make sure that the ProxWarden host boots automatically and does not depend on the cluster',
     ),
   ];
 }
@@ -101,8 +101,8 @@ function checkLostOnboot(
     finding(
       'onboot-lost',
       about,
-      `it had onboot=1 before its last failover and has onboot=0 now: after a boot of ${at.node} it stays down`,
-      'the next check-and-failover turns it on once it runs and `ack` has been said; or do it yourself',
+      `the guest had onboot=1 before its last failover and has onboot=0 now, so it would not start when ${at.node} boots`,
+      'check-and-failover turns onboot on once the guest is running and its error state is cleared (`proxwarden ack`); to do it now, run:',
       [guestCommand(at, 'set', '--onboot 1')],
     ),
   ];
@@ -112,11 +112,11 @@ function checkLostOnboot(
 export function exposureText(found: readonly Exposure[], node: string, hasBootRisk: boolean): string {
   const texts = found.map(({ when, ms }) =>
     when === 'returns'
-      ? `two copies for at most about ${formatDuration(ms)} when ${node} returns`
+      ? `split-brain for up to about ${formatDuration(ms)} when ${node} recovers`
       : when === 'unseen'
-        ? `two copies only if ${node} is powered on unseen`
-        : `two copies while ${node} is cut off, and at most about ${formatDuration(ms)} more`,
+        ? `split-brain only if ${node} is powered on unnoticed`
+        : `split-brain while ${node} is cut off and for up to about ${formatDuration(ms)} longer`,
   );
   if (texts.length > 0) return texts.join(', ');
-  return hasBootRisk ? `two copies only if ${node} boots with outdated configs` : 'never two copies';
+  return hasBootRisk ? `split-brain only if ${node} boots with outdated configs` : 'no split-brain risk';
 }

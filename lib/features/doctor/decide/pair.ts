@@ -36,12 +36,17 @@ export function checkPairs({ clusters, facts }: DoctorContext): DoctorFinding[] 
     const about: Subject = { cluster: config.name, kind: 'node', name: node };
     if (!view.standalone)
       return [
-        finding('pair-unready', about, 'it is part of a cluster, so it cannot be in a pair', 'remove pair'),
+        finding(
+          'pair-unready',
+          about,
+          'the node is in a cluster, so it cannot be in a pair',
+          'remove pair from the inventory',
+        ),
       ];
     const risk = finding(
       'pair-risk',
       about,
-      `if ${node} is powered on after a failover while ProxWarden is down or cannot reach it, its old guests start beside their copies on ${peer.node} (accepted: unseen-power-on)`,
+      `if ${node} is powered on after a failover while ProxWarden is down or cannot reach it, its old guests start while their copies run on ${peer.node} (accepted: unseen-power-on)`,
       'after a failover, power it on only with:',
       [`proxwarden fence on ${memberKey(config)} --yes ${node}`],
     );
@@ -57,8 +62,8 @@ function missingDelay(cluster: PairedCluster, { state }: DoctorFacts, about: Sub
     finding(
       'pair-no-delay',
       about,
-      `its start delay is ${seconds} s, so after a failover it may start its old guests at boot before ProxWarden can prevent that`,
-      `set the delay, on ${cluster.pair.node}:`,
+      `the node's start delay is ${seconds} s, so after a failover it could start its old guests at boot before ProxWarden can prevent that`,
+      `set the delay on ${cluster.pair.node}:`,
       [onbootDelayCommand(ONBOOT_DELAY_SECONDS)],
     ),
   ];
@@ -75,18 +80,18 @@ function obstacles(
   const found: DoctorFinding[] = [];
   const add = (text: string, fix: string, ...commands: string[]): void =>
     void found.push(
-      finding('pair-unready', about, `${text}, so it is not fenced automatically`, fix, commands),
+      finding('pair-unready', about, `${text}, so the node would not be fenced automatically`, fix, commands),
     );
   const privileges = witness?.facts.privileges;
   if (privileges != null && !heldAt(privileges, `/nodes/${peer.node}`).has('Sys.AccessNetwork'))
     add(
-      `the token of its witness ${peer.node} lacks Sys.AccessNetwork`,
-      'grant it, with the password of root:',
+      `the token of the witness ${peer.node} lacks Sys.AccessNetwork`,
+      'grant the privilege (asks for the root password):',
       `proxwarden init --rights --cluster ${peer.cluster}`,
     );
   else if (check !== undefined && check.witness.result !== 'online')
     add(
-      `its witness ${peer.node} does not reach it (${check.witness.detail})`,
+      `the witness ${peer.node} cannot reach ${node} (${check.witness.detail})`,
       `allow connections from ${peer.node} to ${check.url}, without an HTTP proxy`,
     );
   const plug = plugProblem(cluster, check);
@@ -96,6 +101,6 @@ function obstacles(
       'set the plug to restore its last state; if it does not report that, set pair.plugsRestoreLastState: true',
     );
   if (pairViewOf(cluster, state, runner).isHostOnPair)
-    add(`ProxWarden runs on ${node} or ${peer.node}`, 'run it on a third machine');
+    add(`ProxWarden runs on ${node} or ${peer.node}`, 'run ProxWarden on a third machine');
   return found;
 }

@@ -39,7 +39,7 @@ export function checkPciDevices(
       : finding(
           'pci-storage',
           about,
-          `${text}: the data on its disks is in no backup, and stays on ${at?.node ?? ''}`,
+          `${text}; the data on its disks is not backed up, and would stay on ${at?.node ?? ''}`,
           'keep the data on virtual disks, or replicate it from inside the guest',
         );
   });

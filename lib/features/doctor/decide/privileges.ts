@@ -16,7 +16,7 @@ import { privilegesOf, type Role } from '../../../model/cluster/roles.ts';
 import { listed } from '../../../util/text.ts';
 import { groupBy } from '../../../util/lists.ts';
 
-const GUEST_PURPOSE = 'see, back up, stop and copy guests';
+const GUEST_PURPOSE = 'view, back up, stop and copy guests';
 const EXPIRY_WARNING_MS = 30 * 86_400_000;
 
 /** Privileges that ProxWarden does not need, and that would do the most damage if the token were stolen. */
@@ -49,7 +49,7 @@ interface RequiredPrivileges {
 const AGENT_PRIVILEGES_BEFORE_9 = {
   privileges: ['VM.Monitor'],
   byHand: {
-    fix: 'Proxmox VE 8 has no smaller right, and this one allows any command in every virtual machine. A check by the network needs none. If you want it all the same:',
+    fix: 'use a network check instead: Proxmox VE 8 has no narrower privilege, and this one allows any command in every VM. To grant it anyway, run:',
     commands: ['pveum role modify ProxWardenVm --append 1 --privs VM.Monitor'],
   },
 } as const;
@@ -65,7 +65,7 @@ export function checkPrivileges(context: DoctorContext): DoctorFinding[] {
     const refused = facts.endpoints.find((e) => e.failure === 'auth');
     if (refused !== undefined && facts.privileges === null)
       return [
-        finding('token-refused', about, refused.error ?? 'the API refuses it', null, [
+        finding('token-refused', about, refused.error ?? 'the API rejects the token', null, [
           facts.tokenId?.includes('!') === false
             ? 'pveum user list'
             : `pveum user token list ${userOf(facts.tokenId)}`,
@@ -88,9 +88,13 @@ function checkExpiry({ facts }: ClusterContext, now: number, about: Subject): Do
   if (left > EXPIRY_WARNING_MS) return [];
   const [user = '', name = ''] = (facts.tokenId ?? '').split('!');
   return [
-    finding('token-expires', about, `it expires in ${formatDuration(left)}`, 'give it more time:', [
-      `pveum user token modify ${user} ${name} --expire 0`,
-    ]),
+    finding(
+      'token-expires',
+      about,
+      `the token expires in ${formatDuration(left)}`,
+      'remove the expiration date:',
+      [`pveum user token modify ${user} ${name} --expire 0`],
+    ),
   ];
 }
 
@@ -119,8 +123,8 @@ function checkMissingPrivileges(cluster: ClusterContext, about: Subject): Doctor
       finding(
         'privilege-missing',
         about,
-        `it lacks ${listed(first.privileges)} on ${listed(paths)}, needed to ${first.purpose}`,
-        first.byHand?.fix ?? 'this gives it what it lacks, with the password of root:',
+        `the token lacks ${listed(first.privileges)} on ${listed(paths)}, needed to ${first.purpose}`,
+        first.byHand?.fix ?? 'grant the missing privileges (asks for the root password):',
         first.byHand?.commands ?? [grantPrivilegesCommand(cluster)],
       ),
     ];
@@ -150,9 +154,9 @@ function requiredPrivileges(cluster: ClusterContext): RequiredPrivileges[] {
     purpose,
   });
   const found = [
-    need('/', 'ProxWardenSee', 'see the cluster, its nodes and its tasks'),
+    need('/', 'ProxWardenSee', 'view the cluster, its nodes and its tasks'),
     ...facts.nodes.map((n) =>
-      need(`/nodes/${n.name}`, 'ProxWardenSee', 'see the cluster, its nodes and its tasks', '/'),
+      need(`/nodes/${n.name}`, 'ProxWardenSee', 'view the cluster, its nodes and its tasks', '/'),
     ),
   ];
   if (
@@ -167,21 +171,21 @@ function requiredPrivileges(cluster: ClusterContext): RequiredPrivileges[] {
         (at === null || !needsNoGuard(guest, view, at)),
     )
   )
-    found.push(need('/', 'ProxWardenGuard', 'keep a dead node’s original from starting when it returns'));
+    found.push(need('/', 'ProxWardenGuard', 'keep originals stopped when a failed node recovers'));
   for (const { guest, at, isProtected, backups } of [...cluster.containers, ...cluster.incoming]) {
     const vmid = at?.vmid ?? guest.vmid;
     found.push(
       need(
         `/vms/${vmid}`,
         'ProxWarden',
-        isProtected ? GUEST_PURPOSE : 'see it',
+        isProtected ? GUEST_PURPOSE : 'view the guest',
         '/vms',
         isProtected ? undefined : ['VM.Audit'],
       ),
     );
     if (guest.checks.some(({ kind }) => kind === 'agent'))
       found.push({
-        ...need(`/vms/${vmid}`, 'ProxWardenVm', 'ask its guest agent', '/vms', ['VM.GuestAgent.Audit']),
+        ...need(`/vms/${vmid}`, 'ProxWardenVm', 'query the guest agent', '/vms', ['VM.GuestAgent.Audit']),
         ...(Number.parseInt(view?.version ?? '', 10) < 9 ? AGENT_PRIVILEGES_BEFORE_9 : {}),
       });
     // A copy's vmid is in no pool and has no ACL entry, so only privileges propagated from /vms apply.
@@ -193,7 +197,7 @@ function requiredPrivileges(cluster: ClusterContext): RequiredPrivileges[] {
     );
     if (isProtected && vm !== undefined && vm.media.length + removed.length > 0)
       found.push(
-        need(next, 'ProxWardenVm', 'leave out what only its node has', '/vms', [
+        need(next, 'ProxWardenVm', 'remove node-specific media and devices from a copy', '/vms', [
           'VM.Config.CDROM',
           'VM.Config.HWType',
         ]),
@@ -201,10 +205,10 @@ function requiredPrivileges(cluster: ClusterContext): RequiredPrivileges[] {
     // The checks of its targets report the storages that an incoming guest cannot use.
     if (guest.cluster !== cluster.name) continue;
     found.push(
-      need(`/storage/${guest.backup.storage}`, 'ProxWardenStore', 'list, make and read backups'),
+      need(`/storage/${guest.backup.storage}`, 'ProxWardenStore', 'list, create and read backups'),
       ...(isProtected
         ? restoreStoragesIn(guest, cluster.name).map((id) =>
-            need(`/storage/${id}`, 'ProxWardenStore', 'restore to it'),
+            need(`/storage/${id}`, 'ProxWardenStore', 'restore to the storage'),
           )
         : []),
     );
@@ -212,7 +216,8 @@ function requiredPrivileges(cluster: ClusterContext): RequiredPrivileges[] {
   const mappings = guarded.flatMap(({ backups, guest }) =>
     requiredMappingPaths(backups[0]?.archived?.config.devices ?? [], guest.failover.acceptLoss),
   );
-  for (const path of mappings) found.push(need(path, 'PVEMappingUser', 'restore what uses it', '/mapping'));
+  for (const path of mappings)
+    found.push(need(path, 'PVEMappingUser', 'restore guests that use the mapping', '/mapping'));
   const bridges = guarded.flatMap(({ backups, detail }) => [
     ...(backups[0]?.archived?.bridges ?? []),
     ...(detail?.config?.nets ?? []).flatMap(({ bridge }) => bridge ?? []),
@@ -246,8 +251,8 @@ function checkExcessPrivileges(cluster: ClusterContext, about: Subject): DoctorF
     finding(
       'privilege-excess',
       about,
-      `${userOf(tokenId) === 'root@pam' ? 'it is a token of root@pam and ' : 'it '}may do more than it needs: ${listed(more)}`,
-      'a token that `proxwarden init` makes would be worth less to a thief',
+      `the token ${userOf(tokenId) === 'root@pam' ? 'belongs to root@pam and ' : ''}has more privileges than it needs: ${listed(more)}`,
+      'use a token from `proxwarden init`, which limits the damage if it is stolen',
     ),
   ];
 }

@@ -23,9 +23,9 @@ export const RESTART_QDEVICE = 'systemctl restart corosync-qdevice';
 
 /** The step that restores an existing QDevice's vote; null: there is no QDevice, or it is voting. */
 export function qdeviceFix({ qdevice, deaf = [] }: Pick<ClusterFacts, 'qdevice' | 'deaf'>): string | null {
-  if (deaf.length > 0) return `type \`${RESTART_QDEVICE}\` on ${listed(deaf)}`;
+  if (deaf.length > 0) return `run \`${RESTART_QDEVICE}\` on ${listed(deaf)}`;
   const isLost = qdevice !== null && qdevice !== 'unread' && !deviceVotes(qdevice.state);
-  return isLost ? 'bring the QDevice back (`proxwarden doctor` shows how)' : null;
+  return isLost ? 'bring the QDevice back online (`proxwarden doctor` shows how)' : null;
 }
 
 /** The default prefix of guests' MAC addresses (Proxmox VE 8.1 and later). */
@@ -39,19 +39,19 @@ export function qdeviceRecipe({ nodes, runner }: QDeviceInput): QDeviceRecipe {
   const isNode = nodes.some(({ ip }) => ip !== null && addresses.includes(ip));
   const isGuest = macs.some((mac) => mac.startsWith(GUEST_MAC_PREFIX));
   const here = isNode || isGuest ? null : nearestAddress(addresses, nodes[0]?.ip ?? '');
-  const there = here === null ? 'that machine' : 'this machine';
+  const there = here === null ? 'the QDevice host' : 'this machine';
   const steps: readonly (readonly [string, string])[] = [
     ['apt install corosync-qnetd', `on ${there}`],
     ['apt install corosync-qdevice', `on ${listed(names)}`],
-    [`pvecm qdevice setup ${here ?? 'ITS-ADDRESS'}`, `on ${first}`],
+    [`pvecm qdevice setup ${here ?? 'ADDRESS'}`, `on ${first}`],
   ];
   const width = Math.max(...steps.map(([command]) => command.length));
   return {
-    fix: `make ${here === null ? 'a small machine that runs on none of the nodes' : 'this machine'} the third vote (a QDevice): then the cluster stays writable when a node dies. Type as root, while all nodes are online; the last command asks for the root password of ${there}:`,
+    fix: `set up ${here === null ? 'a small machine outside the cluster' : 'this machine'} as a QDevice, so that the cluster keeps quorum when a node fails. Run these commands as root while all nodes are online (the last one asks for the root password of ${there}):`,
     commands: steps.map(([command, where]) => `${command.padEnd(width)}  # ${where}`),
     troubles: [
-      `“Permission denied”: ${there} lets root in only by key. Append /root/.ssh/id_rsa.pub of ${first} to /root/.ssh/authorized_keys on ${there}, and repeat the last command`,
-      `“Host key verification failed”: ${first} does not know ${there} yet. Type \`ssh root@${here ?? 'ITS-ADDRESS'}\` on ${first}, compare the key and say yes, and repeat the last command`,
+      `“Permission denied”: ${there} allows root logins only by key. Append /root/.ssh/id_rsa.pub of ${first} to /root/.ssh/authorized_keys on ${there}, and repeat the last command`,
+      `“Host key verification failed”: ${first} does not know the host key of ${there}. Run \`ssh root@${here ?? 'ADDRESS'}\` on ${first}, verify and accept the key, and repeat the last command`,
       '“corosync-qdevice-net-certutil: command not found”: a node lacks corosync-qdevice',
       '“store already initialised”: repeat the last command with --force',
     ],

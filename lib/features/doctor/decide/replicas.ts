@@ -17,7 +17,7 @@ export function checkReplicas({ clusters, facts: { state } }: DoctorContext): Do
               'replica-newer',
               { cluster: name, kind: 'container', name: guest.name },
               text,
-              `a failover restores the backup: back ${guest.name} up more often, or let Proxmox HA manage it instead`,
+              `back up ${guest.name} more often, because a failover restores the backup; or use Proxmox HA for it instead`,
             ),
           ];
     }),

@@ -55,9 +55,9 @@ function checkShellAccess(
             ...finding(
               'shell-silent',
               { cluster: name, kind: 'node', name: node },
-              `a root shell can't be had on it (${why}), which is needed for ${listed(uses) || 'what no token may do: unlocking a guest after a cut backup'}`,
+              `no root shell is available on the node (${why}); it is needed ${uses.length > 0 ? `for ${listed(uses)}` : 'to unlock a guest after an interrupted backup, which a token cannot do'}`,
               hint ??
-                'see `shell` in the inventory, and try it: the runner must reach it without being asked anything',
+                'check `shell` in the inventory; the ProxWarden host must be able to log in without a prompt',
             ),
             level: none && uses.length > 0 ? 'fail' : 'warn',
           },
@@ -84,7 +84,7 @@ function checkConfigMove(
     finding(
       'same-vmid-blocked',
       { cluster: name, kind: 'container', name: guest.name },
-      `its config can't be moved aside for a copy with the same vmid: ${what}`,
+      `the guest's config cannot be moved aside for a copy with the same vmid: ${what}`,
       fix,
     ),
   );

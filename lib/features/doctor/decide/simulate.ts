@@ -112,7 +112,7 @@ export function simulateHostPartition(inventory: Inventory, facts: DoctorFacts):
     () => true,
   );
   for (const view of Object.values(observation.clusters))
-    observation.clusters[view.cluster] = viewWithoutQuorum(view, 'no answer', () => true);
+    observation.clusters[view.cluster] = viewWithoutQuorum(view, 'no response', () => true);
   return { observation, state: withFailuresCounted(inventory, facts, () => true) };
 }
 
@@ -171,7 +171,7 @@ function simulateObservation(
 }
 
 export function asUnresponsive(probe: ProbeResult): ProbeResult {
-  return { ...probe, ok: false, answered: false, latencyMs: null, reason: 'no answer' };
+  return { ...probe, ok: false, answered: false, latencyMs: null, reason: 'no response' };
 }
 
 /** Makes a failing check pass. The real failure has a separate finding, and the simulation is about other events. */

@@ -54,8 +54,8 @@ function checkPoolMembership({
       finding(
         'standby-in-pool',
         { cluster, kind: 'container', name },
-        `${guestLabel(at)} is the live guest, and is still in the test pool, where the token has ${listed(extra)}`,
-        'take it out, as root on a node:',
+        `${guestLabel(at)} is the active copy, but is still in the test pool, where the token has ${listed(extra)}`,
+        'remove it from the pool; as root on a node, run:',
         [leavePoolCommand(at.vmid)],
       ),
     ];
@@ -77,8 +77,8 @@ function checkStandbyPrivileges(cluster: ClusterContext): DoctorFinding[] {
       finding(
         'standby-right',
         about,
-        `no standby can be taken over, so ${listed(wanted.map(({ guest }) => guest.name))} would have to be restored first: ${obstacle.why}`,
-        'let ProxWarden set its own, as root on a node:',
+        `no standby can take over, so ${listed(wanted.map(({ guest }) => guest.name))} would have to be restored first: ${obstacle.why}`,
+        'allow ProxWarden to set its own tags; as root on a node, run:',
         obstacle.commands,
       ),
     ];
@@ -87,8 +87,8 @@ function checkStandbyPrivileges(cluster: ClusterContext): DoctorFinding[] {
     finding(
       'standby-right',
       about,
-      `it may not make standbys, so ${listed(wanted.map(({ guest }) => guest.name))} would have to be restored first`,
-      'this gives it a pool for them, with the password of root:',
+      `the token lacks the privileges to create standbys, so ${listed(wanted.map(({ guest }) => guest.name))} would have to be restored first`,
+      'grant it a pool for standbys (asks for the root password):',
       [grantPrivilegesCommand(cluster)],
     ),
   ];
@@ -127,8 +127,8 @@ function checkFreshness(
         finding(
           'standby-touched',
           about,
-          `its standby ${guestLabel({ vmid, type })} on ${node} is left alone: ${kept ?? ''}`,
-          `when nobody needs what is in it, on ${node}:`,
+          `the standby ${guestLabel({ vmid, type })} on ${node} is no longer used or deleted automatically: ${kept ?? ''}`,
+          `if you do not need its data, run on ${node}:`,
           [destroyStandbyCommand({ vmid, type, kept }, status)],
         ),
       ),
@@ -137,8 +137,8 @@ function checkFreshness(
             finding(
               'standby-old',
               about,
-              `${row.ready === null ? 'it has no standby' : `its standby is of the backup of ${formatAgo(row.ready.backupAt, now)}`}, so a failover would restore the newest one${why === null ? '' : `: ${why}`}`,
-              'ProxWarden does that by itself when its service is well, its standby’s node answers, and no failover is near; to do it now:',
+              `${row.ready === null ? 'the guest has no standby' : `the standby is from a backup made ${formatAgo(row.ready.backupAt, now)}`}, so a failover would restore the newest backup${why === null ? '' : `: ${why}`}`,
+              'ProxWarden refreshes the standby automatically when the guest is healthy, the standby’s node responds and no failover is pending; to refresh it now, run:',
               [`proxwarden standby refresh ${name}`],
             ),
           ]
@@ -156,8 +156,8 @@ function checkNeedlessBackups(cluster: ClusterContext): DoctorFinding[] {
       finding(
         'standby-saved',
         { cluster: cluster.name, kind: 'cluster', name: cluster.name },
-        `backup job ${job.id} saves the standbys, too, which takes time and room, and helps nobody`,
-        'leave them out, and the copies that tests make:',
+        `backup job ${job.id} includes the standbys, which wastes time and space`,
+        'exclude standbys and test copies:',
         [`pvesh set /cluster/backup/${job.id} --exclude ${copies.all.join(',')}`],
       ),
     ];
@@ -203,8 +203,8 @@ function suggestStandbys(cluster: ClusterContext, { facts }: DoctorContext): Doc
           finding(
             'standby-worth',
             about,
-            `a standby would save the restore when a node dies: ${reported(long)}`,
-            'write standby: { node: … } to them; each takes the room of two copies',
+            `a standby would avoid these restore times after a node failure: ${reported(long)}`,
+            'add standby: { node: … } to these guests; each standby needs space for two copies',
           ),
         ]),
     ...(short.length === 0
@@ -213,8 +213,8 @@ function suggestStandbys(cluster: ClusterContext, { facts }: DoctorContext): Doc
           finding(
             'standby-small',
             about,
-            `a standby saves little more than its disk costs where a restore is as short: ${reported(short)}`,
-            'take standby: out of their entries, if you need the room',
+            `a standby saves little time for guests that restore this quickly: ${reported(short)}`,
+            'remove standby from these guests if you need the space',
           ),
         ]),
   ];

@@ -45,8 +45,8 @@ function checkUnlistedHomes({ name, view, containers }: ClusterContext): DoctorF
     finding(
       'home-unnamed',
       { cluster: name, kind: 'cluster', name },
-      `after a failover ${all} can only go back home, and nodes does not name it`,
-      `add their home as the last one; for ${guest.name}: nodes: [${nodes.join(', ')}]`,
+      `after a failover, the only node left for ${all} would be the home node, which is not listed under nodes`,
+      `add the home node as the last target, for example nodes: [${nodes.join(', ')}] for ${guest.name}`,
     ),
   ];
 }
@@ -106,8 +106,8 @@ function checkStorages(cluster: ClusterContext, context: DoctorContext): DoctorF
         finding(
           'backup-storage-local',
           about,
-          `it is local to each node: the backups of ${guestNames(local)} die with the node that they are for`,
-          'keep backups on a NAS or a Proxmox Backup Server that all nodes see (if it is a mount that all share, mark it as shared)',
+          `the storage is local to each node, so the backups of ${guestNames(local)} would be unavailable if their node failed`,
+          'store backups on a NAS or Proxmox Backup Server that all nodes can reach (if this is a shared mount, mark the storage as shared)',
         ),
       );
   }
@@ -131,8 +131,8 @@ function checkInactiveStorage(
     finding(
       'storage-missing',
       about,
-      `${listed(nodes)} ${none ? `${nodes.length === 1 ? 'has' : 'have'} no such storage` : `${nodes.length === 1 ? 'does' : 'do'} not have it active`}, or the token may not see it; ${guestNames(gone)} need${new Set(gone.map((u) => u.container)).size === 1 ? 's' : ''} it there`,
-      'correct its name in the inventory, add the nodes to it (Datacenter → Storage), or mount it; the token needs Datastore.Audit on it; there:',
+      `the storage is ${none ? 'missing' : 'not active'} on ${listed(nodes)}, or the token cannot see it; ${guestNames(gone)} need${new Set(gone.map((u) => u.container)).size === 1 ? 's' : ''} it there`,
+      'correct its name in the inventory, enable it for the nodes (Datacenter → Storage), or mount it. The token needs Datastore.Audit on it. On the node, run:',
       ['pvesm status'],
     ),
   ];
@@ -150,8 +150,8 @@ function checkContentType(
     finding(
       'storage-content',
       about,
-      `it does not take backups, and those of ${guestNames(wrong)} are looked for on it`,
-      `name another storage, or let it: add backup to what it lists now, ${listed(listing)}`,
+      `the storage does not allow backups as content, but is the backup storage of ${guestNames(wrong)}`,
+      `choose another storage, or add backup to its content types (now ${listed(listing)}):`,
       [`pvesm set ${about.name} --content ${[...listing, 'backup'].join(',')}`],
     ),
   ];
@@ -174,13 +174,13 @@ function checkFreeSpace(
     view?.storages.some(({ storage, type }) => storage === about.name && type === 'pbs') === true;
   const prunes = first.keep !== null;
   const more = isServer
-    ? `give its datastore room${prunes ? ': older backups that go free theirs with the first garbage collection a day later' : '; its backups are shown by'}:`
-    : `free space on it, or name another storage; ${prunes ? 'older backups go with' : 'its backups are shown by'}:`;
+    ? `free up space in the datastore${prunes ? '; pruned backups release their space at the first garbage collection a day later. To prune, run' : '; to list the backups, run'}:`
+    : `free up space, or choose another storage; to ${prunes ? 'prune older' : 'list the'} backups, run:`;
   return [
     finding(
       'storage-full',
       about,
-      `no room for the next backup of ${listed(short.map((guest) => guest.name))}: ${first.why}`,
+      `not enough space for the next backup of ${listed(short.map((guest) => guest.name))}: ${first.why}`,
       more,
       [`proxwarden backup ${prunes ? 'prune' : 'list'} ${first.name}`],
     ),
@@ -203,7 +203,7 @@ function checkTargets(
       finding(
         'candidate-unknown',
         about,
-        `${listed(unknown.map((t) => t.node))} of its nodes: ${name} has no such node (${listed(view.nodes.map((n) => n.name))})`,
+        `nodes lists ${listed(unknown.map((t) => t.node))}, but ${name} has no such node (its nodes: ${listed(view.nodes.map((n) => n.name))})`,
         'correct nodes in the inventory',
       ),
     );
@@ -214,8 +214,8 @@ function checkTargets(
       finding(
         'candidate-none',
         about,
-        `it is on ${at.node}, and no other node of its list (${listed(guest.nodes.map((t) => targetLabel(t, name)))}) can take it`,
-        'name another node under nodes',
+        `the guest is on ${at.node}, and no other target node (${listed(guest.nodes.map((t) => targetLabel(t, name)))}) can take it`,
+        'add another node under nodes',
       ),
     );
   const vmid = nextVmid(guest, at, nextEpoch(guest, view, at.epoch));
@@ -227,7 +227,7 @@ function checkTargets(
       finding(
         'vmids-low',
         about,
-        `${counted(left, 'vmid')} of failover.vmids ${left === 1 ? 'is' : 'are'} free for its copies: after so many moves it is protected no more`,
+        `only ${counted(left, 'vmid')} in failover.vmids ${left === 1 ? 'is' : 'are'} free; each move uses one, and without a free vmid the guest cannot be failed over`,
         'add vmids to that list, or delete older copies:',
         [`proxwarden cleanup ${guest.name}`],
       ),
@@ -237,8 +237,8 @@ function checkTargets(
       finding(
         'vmid-taken',
         about,
-        `the vmid of its next copy, ${vmid}, is taken by ${taken.name || 'another guest'} on ${taken.node}`,
-        'free that vmid, or give its copies others under failover.vmids',
+        `vmid ${vmid}, which the next copy needs, is used by ${taken.name || 'another guest'} on ${taken.node}`,
+        'free that vmid, or list other vmids under failover.vmids',
       ),
     );
   return found;

@@ -43,8 +43,8 @@ function checkQDevice(
     finding(
       'qdevice-lost',
       about,
-      `the QDevice ${qdevice.host} does not vote (${qdevice.state}), and without it not even \`pvecm expected 1\` helps when a node dies`,
-      'see that corosync-qnetd runs there, and that the nodes reach its port 5403; on a node:',
+      `the QDevice ${qdevice.host} does not vote (${qdevice.state}); if a node failed now, even \`pvecm expected 1\` would not restore quorum`,
+      'check that corosync-qnetd runs on the QDevice and that the nodes can reach its port 5403; on a node, run:',
       ['pvecm status', RESTART_QDEVICE],
     ),
   ];
@@ -55,12 +55,12 @@ function qdeviceStoppedFinding(about: Subject): DoctorFinding {
     ...finding(
       'qdevice-unheard',
       about,
-      'corosync-qdevice has ended, so the third vote does not count for it when another node dies',
-      'start that service again, on this node:',
+      'corosync-qdevice is not running, so this node would not get the QDevice’s vote if another node failed',
+      'restart the service on this node:',
       [RESTART_QDEVICE],
     ),
     troubles: [
-      `Does it end again? Then the node's own configuration lacks the QDevice: type \`cp /etc/pve/corosync.conf /etc/corosync/corosync.conf && systemctl restart corosync corosync-qdevice\``,
+      `If the service stops again, the node's local configuration lacks the QDevice. Run \`cp /etc/pve/corosync.conf /etc/corosync/corosync.conf && systemctl restart corosync corosync-qdevice\``,
     ],
   };
 }
@@ -71,8 +71,8 @@ function checkTwoNodeOption({ facts }: ClusterContext, about: Subject): DoctorFi
     finding(
       'two-node',
       about,
-      'corosync is set to `two_node: 1`: when only the link between the nodes is cut both go on writing, and the changes of one are lost without a message',
-      'take that line out of /etc/pve/corosync.conf and add one to config_version there; a third vote does better (.github/SETUP.md, “Two nodes”)',
+      'corosync is set to `two_node: 1`; if the link between the nodes failed, both would keep writing (split-brain), and the changes of one would be lost silently',
+      'remove that line from /etc/pve/corosync.conf and increment config_version; use a QDevice instead (docs/two-nodes.md)',
     ),
   ];
 }
@@ -96,14 +96,14 @@ function checkQuorumMargin(cluster: ClusterContext, context: DoctorContext, abou
   );
   if (fatalNodes.length === 0)
     return criticalNodes.flatMap((name) => checkUntestedFences(cluster, context, name));
-  const text = `when ${fatalNodes.join(' or ')} dies the rest has no quorum, and without quorum nothing can be restored`;
+  const text = `if ${fatalNodes.join(' or ')} failed, the cluster would lose quorum, and no guest could be restored`;
   const down = nodes.filter((n) => !n.online).map((n) => n.name);
-  if (down.length > 0) return [finding('quorum-fragile', about, text, `bring ${listed(down)} back`)];
+  if (down.length > 0) return [finding('quorum-fragile', about, text, `bring ${listed(down)} back online`)];
   // The QDevice exists, and a separate finding reports that it does not vote.
   if (facts.qdevice !== null && facts.qdevice !== 'unread') return [finding('quorum-fragile', about, text)];
   if (nodes.length % 2 === 1)
     return [finding('quorum-fragile', about, text, 'give each node one vote', ['pvecm status'])];
-  const unread = facts.qdevice === 'unread' ? ' (whether there is a QDevice could not be read)' : '';
+  const unread = facts.qdevice === 'unread' ? ' (could not check for a QDevice)' : '';
   const { fix, commands, troubles } = qdeviceRecipe({
     nodes: nodes.map(({ name, ip }) => ({ name, ip: ip ?? null })),
     runner,
@@ -125,8 +125,8 @@ function checkUntestedFences(
     finding(
       'fence-untried',
       { cluster, kind: 'node', name: node },
-      `${listed(fences.map(fenceName))} has never been seen to take it down: when it dies, what runs there waits for your word`,
-      'some evening, let it do so: its guests are shut down before, and started again',
+      `fencing with ${listed(fences.map(fenceName))} has never been tested; if the node failed, its guests would wait for your confirmation`,
+      'run a rehearsal, which shuts the guests down first and starts them again afterward:',
       [`proxwarden rehearse ${node}`],
     ),
   ];
@@ -142,8 +142,8 @@ function checkArmedWatchdog({ name: cluster, view }: ClusterContext, node: strin
     finding(
       'watchdog-armed',
       { cluster, kind: 'node', name: node },
-      'its HA watchdog is armed, and stays so for ten minutes after the last HA entry there has gone: when it loses quorum because another node dies, it resets itself after 70 s, with all that runs there',
-      'wait, or close it now, while all nodes are up:',
+      'the HA watchdog stays armed for ten minutes after the node’s last HA resource is removed; if another node failed now, this node would lose quorum and reset with all its guests after 70 s',
+      'wait, or disarm it now while all nodes are online:',
       ['systemctl restart pve-ha-lrm'],
     ),
   ];
@@ -165,8 +165,8 @@ function checkSelfFencing(cluster: ClusterContext): DoctorFinding[] {
       finding(
         'ha-resets-node',
         { cluster: name, kind: 'node', name: node.name },
-        `Proxmox VE's own HA manager runs ${listed(sids)} on it: when it loses quorum because another node dies, it resets itself after 65 s, with all that runs there`,
-        'set up a third vote, or take them out of HA:',
+        `Proxmox HA manages ${listed(sids)} on this node; if another node failed, this node would lose quorum and reset with all its guests after 65 s`,
+        'set up a QDevice, or remove these resources from HA:',
         sids.map((sid) => `ha-manager remove ${sid}`),
       ),
     ];

@@ -21,11 +21,11 @@ export function viewWithoutNode(
   const isGone = (endpoint: string): boolean => gone.includes(endpoint);
   const remaining = view.endpoints.find((e) => e.ok && e.quorate && !isGone(e.endpoint));
   if (view.via === null) return view;
-  if (remaining === undefined) return viewWithoutQuorum(view, 'no answer', isGone);
+  if (remaining === undefined) return viewWithoutQuorum(view, 'no response', isGone);
   const quorate = view.standalone || quorateWithout(view.nodes, node, facts);
   if (!quorate && alone === null)
     return {
-      ...viewWithoutQuorum(view, 'no answer', isGone),
+      ...viewWithoutQuorum(view, 'no response', isGone),
       problems: [`no endpoint of cluster ${view.cluster} has quorum`],
     };
   return {
@@ -36,7 +36,7 @@ export function viewWithoutNode(
     ...(quorate || alone === null ? {} : { leftAlone: alone }),
     endpoints: view.endpoints.map((e) =>
       isGone(e.endpoint)
-        ? { ...e, ok: false, error: 'no answer', quorate: false, online: [] }
+        ? { ...e, ok: false, error: 'no response', quorate: false, online: [] }
         : { ...e, online: e.online.filter((name) => name !== node) },
     ),
     nodes: view.nodes.map((n) =>
@@ -46,7 +46,7 @@ export function viewWithoutNode(
     // The node has been unreachable for long enough for its watchdog to fire.
     fences: view.fences.map((f) =>
       f.node === node && f.driver === 'ha-watchdog' && isArmed(view, node)
-        ? { ...f, at, power: 'off', detail: 'its armed watchdog has had its time' }
+        ? { ...f, at, power: 'off', detail: 'its armed watchdog has expired' }
         : f,
     ),
     lineages: view.lineages.filter((l) => l.node !== node),

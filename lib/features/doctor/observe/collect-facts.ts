@@ -203,7 +203,7 @@ async function clusterFacts(
       name === '' ? null : orNull(inspect.token(user, name, options), options),
       Promise.all(chosen.view.nodes.map((node) => nodeFacts(input, api, node, read))),
       read('privileges', inspect.privileges(options)),
-      read('scheduled backups', inspect.backupJobs(options)),
+      read('backup jobs', inspect.backupJobs(options)),
       read('storages', inspect.storages(options)),
       standalone ? {} : read('votes', inspect.votes(options)),
       standalone

@@ -42,6 +42,6 @@ export function summarizeQdevice(
     reported === undefined ? [] : [...seen].flatMap(([node, device]) => (device === null ? [node] : []));
   const deaf = [...new Set([...notReporting, ...daemonStopped])].toSorted();
   if (reported !== undefined) return { qdevice: reported, deaf };
-  if (deaf.length > 0) return { qdevice: { state: 'no node asks it', host: '' }, deaf };
+  if (deaf.length > 0) return { qdevice: { state: 'no node is connected to it', host: '' }, deaf };
   return { qdevice: devices.includes('unread') ? 'unread' : null, deaf };
 }

@@ -23,7 +23,7 @@ function stateProblem(dir: string): string | null {
   let nearest = resolve(dir);
   while (!existsSync(nearest) && dirname(nearest) !== nearest) nearest = dirname(nearest);
   try {
-    if (!statSync(nearest).isDirectory()) return `${nearest} is not a folder`;
+    if (!statSync(nearest).isDirectory()) return `${nearest} is not a directory`;
     accessSync(nearest, constants.W_OK | constants.X_OK);
     return null;
   } catch (error) {

@@ -121,16 +121,16 @@ function recoveryTimeText(group: readonly Consequence[]): string | null {
   return `${group.length > 1 ? 'all ' : ''}${recoveryEstimateText(last.ms, last)}${after}`;
 }
 
-/** The largest loss: `data lost: 4 h, at worst 1 d`. */
+/** The largest loss: `data loss: 4 h, at worst 1 d`. */
 function lossText(group: readonly Consequence[], now: number): string | null {
   const worst = Math.max(...group.map(({ worstLossMs }) => worstLossMs ?? 0));
   const lost = Math.max(...group.map(({ action }) => now - (action?.backupAt ?? now)));
   // With only one guest, the sentence already gives the age of the backup.
   if (worst === 0 && (group.length === 1 || lost === 0)) return null;
-  return `data lost: ${formatSpan(lost)}${worst > lost ? `, at worst ${formatDuration(worst)}` : ''}`;
+  return `data loss: ${formatSpan(lost)}${worst > lost ? `, at worst ${formatDuration(worst)}` : ''}`;
 }
 
-export const UNMEASURED = 'How long a restore takes here is not known: `proxwarden drill NAME` measures it.';
+export const UNMEASURED = 'Restore times are unknown. Run `proxwarden drill NAME` to measure them.';
 
 /** A note that no restore time has been measured for any guest; null: no note is needed. */
 export function unmeasured(consequences: readonly Consequence[]): string | null {
@@ -145,13 +145,13 @@ function eventText(group: readonly Consequence[], all: number): string {
     case undefined:
       return '';
     case 'node-dies':
-      return group[0].isDown ? `${node} is down` : `${node} dies`;
+      return group[0].isDown ? `${node} is down` : `${node} fails`;
     case 'service-dies':
-      return 'a service dies';
+      return 'a service fails';
     case 'node-cut-off':
       return `${node} is cut off`;
     case 'runner-cut-off':
-      return 'this machine is cut off';
+      return 'this host is cut off';
   }
 }
 
@@ -160,19 +160,19 @@ function outcomeText(group: readonly Consequence[], now: number): string {
   const [consequence] = group;
   if (consequence === undefined) return '';
   const actions = group.flatMap(({ action }) => action ?? []);
-  const first = consequence.restarts ? 'restarted in place once; then ' : '';
+  const first = consequence.restarts ? 'would be restarted in place once; if that fails, ' : '';
   switch (consequence.outcome) {
     case 'automatic':
       return `${first}automatic: ${actionText(actions, now)}`;
     case 'by-hand':
-      return `${first}waits for you, because ${blockReason(consequence)}: ${consequence.needsConfirmation ? 'confirm it' : 'type this'}, and ${actionText(actions, now)}`;
+      return `${first}would wait for you because ${blockReason(consequence)}; after ${consequence.needsConfirmation ? 'your confirmation' : 'your command'}, ${actionText(actions, now)}`;
     case 'blocked':
-      return `${first}blocked: ${blockReason(consequence)}`;
+      return `${first}would be blocked: ${blockReason(consequence)}`;
     case 'nothing':
       if (isGuestStoppedManually(consequence.decision.verdict))
-        return `it stays off: ${consequence.decision.verdict.reason}`;
+        return `would stay stopped: ${consequence.decision.verdict.reason}`;
       // The failed checks differ between guests, but the reason for doubting the failure is the same for all.
-      return `nothing is done: ${doubtOf(consequence) ?? consequence.decision.why}`;
+      return `no action would be taken: ${doubtOf(consequence) ?? consequence.decision.why}`;
   }
 }
 
@@ -184,15 +184,16 @@ function doubtOf({ decision }: Consequence): string | undefined {
 export function blockReason(consequence: Consequence): string {
   const { stuck, node, cause } = consequence;
   if (cause !== undefined) return cause.text;
-  if (stuck === null) return 'nothing can be done';
+  if (stuck === null) return 'no action is possible';
   // The last node regains quorum once an operator has dealt with the failed node.
-  if (losesQuorum(consequence) && consequence.outcome === 'by-hand') return `nothing proves ${node} off`;
+  if (losesQuorum(consequence) && consequence.outcome === 'by-hand')
+    return `there is no proof that ${node} is off`;
   if (losesQuorum(consequence))
-    return `without ${node} the rest has no quorum, and without quorum nothing can be restored`;
+    return `the cluster has no quorum without ${node}, so no guest can be restored`;
   if (stuck.gate !== 'proof') return stuck.evidence;
   return isBlockedByOlderCopy(consequence)
     ? (stuck[INTERNAL]?.unproven?.summary ?? stuck.evidence)
-    : `nothing proves that ${node} is off`;
+    : `there is no proof that ${node} is off`;
 }
 
 /** Whether an older copy on a healthy node blocks. */
@@ -210,37 +211,36 @@ export function remedy(consequence: Consequence): string | null {
   if (consequence.cause !== undefined) return consequence.cause.fix;
   // `fence confirm` only works if the inventory lists `manual` as a fence.
   if (consequence.stuck?.gate === 'proof' && !isBlockedByOlderCopy(consequence))
-    return `give ${consequence.node} a fence in the inventory: a smart plug, or \`manual\`, your word`;
+    return `add a fence for ${consequence.node} to the inventory (a smart plug, or \`manual\` to confirm it yourself)`;
   if (!losesQuorum(consequence)) return consequence.stuck?.flip ?? null;
   if (consequence.offline.length > 0)
-    return `bring ${listed(consequence.offline)} back now: with it the rest keeps the quorum`;
-  if (consequence.voteAgain !== null)
-    return `${consequence.voteAgain}: with the third vote the rest keeps the quorum`;
-  return `bring ${consequence.node} back; a QDevice, set up before, keeps the quorum`;
+    return `bring ${listed(consequence.offline)} back online now, so that the cluster keeps quorum`;
+  if (consequence.voteAgain !== null) return `${consequence.voteAgain}, so that the cluster keeps quorum`;
+  return `bring ${consequence.node} back online; to keep quorum during such a failure, set up a QDevice in advance`;
 }
 
 function actionText(actions: readonly FailoverAction[], now: number): string {
   const [action] = actions;
-  if (action === undefined) return 'nothing';
+  if (action === undefined) return 'no action would be taken';
   const { fence, sourceAlive, retire, standby } = action;
   const targets = [
     ...new Set(actions.map(({ target, from }) => targetLabel(target, from.cluster))),
   ].toSorted();
   const to = [targets.slice(0, -1).join(', '), targets.at(-1)].filter(Boolean).join(' or ');
   const nodes = fence.map((key) => parseNodeKey(key).node);
-  const off = nodes.length === 0 ? '' : `${nodes.join(' and ')} is powered off, `;
-  if (sourceAlive) return `it is stopped, backed up, and moved to ${to}`;
+  const off = nodes.length === 0 ? '' : `${nodes.join(' and ')} would be fenced, and `;
+  if (sourceAlive) return `the guest would be stopped, backed up and moved to ${to}`;
   const ages = new Set(
     actions.map((candidate) =>
-      candidate.backupAt === null ? '' : `of ${formatAgo(candidate.backupAt, now)}`,
+      candidate.backupAt === null ? '' : `from ${formatAgo(candidate.backupAt, now)}`,
     ),
   );
   const age = ages.size > 1 ? null : [...ages].join('');
-  const risk = retire === 'risk-accepted' ? '; the original may start when its node returns' : '';
+  const risk = retire === 'risk-accepted' ? '; the original could start when its node recovers' : '';
   if (standby !== undefined)
-    return `${off}the standby ${actions.length > 1 ? 'of each ' : ''}on ${to} is started, with the data ${age ?? 'of its newest backup'}${risk}`;
-  const what = age === null ? 'the newest backup of each' : `the backup ${age}`.trimEnd();
-  return `${off}${what} is restored on ${to}${risk}`;
+    return `${off}the standby ${actions.length > 1 ? 'of each ' : ''}on ${to} would be started with the data ${age ?? 'from its newest backup'}${risk}`;
+  const what = age === null ? 'the newest backup of each guest' : `the backup ${age}`.trimEnd();
+  return `${off}${what} would be restored on ${to}${risk}`;
 }
 
 /**
@@ -251,20 +251,22 @@ function partitionText(consequence: Consequence, all: readonly Consequence[]): s
   const nodeFailure = all.find((c) => c.event === 'node-dies' && c.container === consequence.container);
   const first =
     consequence.outcome === 'nothing' && consequence.decision.verdict.kind === 'healthy'
-      ? `nothing while its ${consequence.askedByApi ? 'API answers' : 'services answer this machine'}; after that `
-      : `${outcomeText([consequence], 0)}; when its services are silent, `;
-  if (nodeFailure === undefined) return `${first}nobody knows`;
-  const same = `${first}the same as if it had died`;
+      ? `no action while ${consequence.askedByApi ? 'its API responds' : 'its services respond'}; otherwise `
+      : `${outcomeText([consequence], 0)}; if its services stop responding, `;
+  if (nodeFailure === undefined) return `${first}the outcome is unknown`;
+  const same = `${first}the same as a node failure`;
   if (nodeFailure.twoCopies)
-    return `${same}, while it runs on: two copies until the link is mended (proof: offline-accepted takes that risk)`;
-  if (nodeFailure.outcome === 'automatic') return `${same}: it is really powered off before the copy starts`;
-  if (nodeFailure.needsConfirmation) return `${same}, but it runs on: power it off before you confirm`;
+    return `${same}, but the node keeps running, so two copies would run until the link is restored (proof: offline-accepted accepts this risk)`;
+  if (nodeFailure.outcome === 'automatic')
+    return `${same}, and the node would be fenced before the copy starts`;
+  if (nodeFailure.needsConfirmation)
+    return `${same}, but the node keeps running, so power it off before you confirm`;
   return same;
 }
 
 /** `columns`: Infinity disables line wrapping. */
 export function predictionTable(rows: readonly PredictionRow[], columns: number): string {
-  const header = ['WHEN', guestNoun(rows).toUpperCase(), 'THEN'] as const;
+  const header = ['IF', guestNoun(rows).toUpperCase(), 'THEN'] as const;
   const width = (cells: readonly string[], most: number): number =>
     Math.min(Math.max(...cells.map((c) => c.length)), most);
   const first = width([header[0], ...rows.map((r) => r.event)], columns < 100 ? 14 : 24);

@@ -50,9 +50,9 @@ function summaryLine({ findings, blind }: Diagnosis): string {
   const count = (level: FindingLevel): number => findings.filter((f) => f.level === level).length;
   const [fails, warns, notes] = [count('fail'), count('warn'), count('note')];
   const some = (n: number, what: string): string => `${n} ${what}${n === 1 ? '' : 's'}`;
-  if (blind) return 'No cluster could be seen: nothing can be said of a failover.';
+  if (blind) return 'No cluster is reachable with quorum, so no failover can be predicted.';
   return fails + warns === 0
-    ? `Nothing to mend (${some(notes, 'note')}).`
+    ? `No problems found (${some(notes, 'note')}).`
     : `${some(fails, 'failure')}, ${some(warns, 'warning')}, ${some(notes, 'note')}.`;
 }
 
@@ -69,6 +69,7 @@ export function groupedFindings(findings: readonly DoctorFinding[]): DoctorFindi
 /** The word for subjects of the same kind. */
 export function kindText(ones: readonly Subject[]): string {
   const [first] = ones;
+  if (first?.kind === 'runner') return 'host';
   if (first?.kind !== 'container') return first?.kind ?? '';
   return ones.every(({ type }) => type === 'qemu') ? 'VM' : guestNoun(ones);
 }
@@ -84,7 +85,8 @@ export function findingBlock(group: readonly DoctorFinding[], columns: number): 
   const kind = `${kindText(group)}${many ? 's' : ''}`;
   // Each subject is listed on a separate line below.
   const said = names.length > MAX_NAMED ? [String(names.length), kind] : [kind, names.join(', ')];
-  const about = names[0] === first.kind ? first.kind : said.join(' ');
+  const about =
+    first.kind === 'runner' ? 'ProxWarden host' : names[0] === first.kind ? first.kind : said.join(' ');
   const lines = [`${LABEL[first.level].padEnd(5)} ${first.id}: ${about}${where}`];
   // If several findings have the same text, it is shown once.
   for (const alike of groupBy(group, ({ text, fix }) => JSON.stringify([text, same ? '' : fix])).values()) {
@@ -143,7 +145,7 @@ function subjectBlock(cluster: string | null, all: readonly SubjectLine[], colum
       (row) => row.trimEnd(),
     );
   });
-  return [cluster ?? 'here', ...rows].join('\n');
+  return [cluster ?? 'ProxWarden host', ...rows].join('\n');
 }
 
 /** Collapses many guests with the same summary into one line. */
@@ -163,7 +165,7 @@ function folded(lines: readonly SubjectLine[]): (SubjectLine & { readonly label:
       ...first,
       label: kindText(ones),
       name: `${ones.length} of them`,
-      summary: `${names}; \`proxwarden doctor NAME\` says more`,
+      summary: `${names}; run \`proxwarden doctor NAME\` for details`,
     };
   });
 }

@@ -27,7 +27,7 @@ export function trialText({ events, guests, tested, ifNodeDies, since }: Trial):
   const ready = guests.filter(({ name }) => tested.has(name)).map(({ name }) => name);
   return [
     outages.length === 0
-      ? 'Nothing was down for long enough to be told.'
+      ? 'No outage lasted long enough for an alert.'
       : `${counted(outages.length, 'outage')}: ${listed(
           outages.map(
             ({ guest, ms }) =>
@@ -35,8 +35,8 @@ export function trialText({ events, guests, tested, ifNodeDies, since }: Trial):
           ),
         )}.`,
     ready.length === 0
-      ? 'No test restore has passed yet: `proxwarden drill --all` tries them; then `proxwarden init --auto` lets it act by itself.'
-      : `\`proxwarden init --auto\` lets it act by itself for those whose test restore has passed: ${listed(ready, 20)}.`,
+      ? 'No test restore has passed yet. Run `proxwarden drill --all`, then `proxwarden init --auto` to enable automatic failover.'
+      : `Run \`proxwarden init --auto\` to enable automatic failover for the guests that passed a test restore: ${listed(ready, 20)}.`,
   ].join(' ');
 }
 
@@ -45,8 +45,8 @@ function wouldBe(
   ms: number,
   ifNodeDies: string | undefined,
 ): string {
-  if (ms <= Math.min(serviceGraceMs, nodeGraceMs)) return 'back before it would have acted';
+  if (ms <= Math.min(serviceGraceMs, nodeGraceMs)) return 'recovered within the grace period';
   return ifNodeDies === 'blocked'
-    ? 'it could not have been moved if its node was dead: `proxwarden audit` says why'
-    : 'it would have been restarted or moved';
+    ? 'a failover from a failed node would have been blocked; see `proxwarden audit`'
+    : 'would have been restarted or failed over';
 }

@@ -1,6 +1,7 @@
 /** Compares two audits, before and after a change of the inventory. Pure. */
 import { plainText } from '../../../../util/text.ts';
 import { OUTCOME_RANK, type AuditedGuest, type NodeAudit } from './model.ts';
+import { OUTCOME_TEXT } from './phrases.ts';
 
 export interface AuditChange {
   readonly container: string;
@@ -10,14 +11,6 @@ export interface AuditChange {
   /** The change in one sentence. */
   readonly text: string;
 }
-
-type Outcome = AuditedGuest['outcome'];
-
-const OUTCOME_TEXT: Readonly<Record<Outcome, string>> = {
-  'stays-down': 'would stay down',
-  'by-hand': 'would wait for you',
-  automatic: 'would come back by itself',
-};
 
 interface Placed extends AuditedGuest {
   readonly cluster: string;
@@ -33,14 +26,14 @@ export function auditChanges(before: readonly NodeAudit[], after: readonly NodeA
     if (was?.outcome === outcome) return [];
     const isWorse = was !== undefined && OUTCOME_RANK[outcome] < OUTCOME_RANK[was.outcome];
     const outcomeText =
-      isWorse && outcome === 'stays-down' ? 'would no longer come back' : OUTCOME_TEXT[outcome];
+      isWorse && outcome === 'stays-down' ? 'would no longer recover' : OUTCOME_TEXT[outcome];
     return [
       {
         container,
         cluster,
         node,
         kind: was === undefined ? 'new' : isWorse ? 'worse' : 'better',
-        text: `with this change ${container} ${outcomeText} when ${node} dies${reasonOf(current)}`,
+        text: `with this change, ${container} ${outcomeText} if ${node} failed${reasonOf(current)}`,
       },
     ];
   });
@@ -51,7 +44,7 @@ export function auditChanges(before: readonly NodeAudit[], after: readonly NodeA
       cluster,
       node,
       kind: 'worse',
-      text: `with this change ${container} would no longer come back when ${node} dies: nothing protects it any more`,
+      text: `with this change, ${container} would no longer recover if ${node} failed: it is no longer protected`,
     }));
   const order: readonly AuditChange['kind'][] = ['worse', 'new', 'better'];
   return [...gone, ...changes].toSorted((a, b) => order.indexOf(a.kind) - order.indexOf(b.kind));
@@ -69,7 +62,7 @@ function reasonOf({ why, remedy }: AuditedGuest): string {
   return `${why === null ? '' : `: ${why}`}${remedy === null ? '' : ` → ${remedy}`}`;
 }
 
-const NO_CHANGE_TEXT = 'This changes nothing in what comes back when a node dies.';
+const NO_CHANGE_TEXT = 'This change does not affect which guests would recover from a node failure.';
 /** A comment on GitHub has a limited length. */
 const MAX_CHANGES = 100;
 
@@ -83,12 +76,12 @@ export function auditChangesMarkdown(changes: readonly AuditChange[]): string {
   const icon = { worse: '🔴', new: '🔵', better: '🟢' } as const;
   const more = changes.length - MAX_CHANGES;
   return [
-    '### If a node dies',
+    '### If a node fails',
     '',
     ...(changes.length === 0 ? [NO_CHANGE_TEXT] : []),
     ...changes
       .slice(0, MAX_CHANGES)
       .map(({ kind, text }) => `- ${icon[kind]} \`${plainText(text, 500).replaceAll('`', "'")}\``),
-    ...(more > 0 ? [`- and ${more} more: \`proxwarden audit --with\` has them all`] : []),
+    ...(more > 0 ? [`- and ${more} more: \`proxwarden audit --with\` lists them all`] : []),
   ].join('\n');
 }

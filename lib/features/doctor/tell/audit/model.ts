@@ -1,4 +1,4 @@
-/** Builds the audit (“If this node dies now”): the findings of `doctor` by node, worst first. Pure. */
+/** Builds the audit (“If this node fails now”): the findings of `doctor` by node, worst first. Pure. */
 import type { RecoveryTime } from '../../decide/recovery-time.ts';
 import { BOOT_RISKS } from '../../decide/boot-hold.ts';
 import type { Consequence } from '../../decide/consequences.ts';
@@ -130,8 +130,8 @@ function watchdogResetWarning(
   )?.name;
   if (armed === undefined) return null;
   return {
-    text: `${armed} would reset itself 70 s later with all that runs there, since its HA watchdog is armed`,
-    fix: `wait ten minutes, or on ${armed}, while all nodes are up: \`systemctl restart pve-ha-lrm\``,
+    text: `${armed} would reset with all its guests 70 s later because its HA watchdog is armed`,
+    fix: `wait ten minutes, or run \`systemctl restart pve-ha-lrm\` on ${armed} while all nodes are online`,
   };
 }
 

@@ -12,6 +12,12 @@ const MAX_ROWS = 20;
 /** How many reasons are shown for a node, and how many commands for a reason. */
 const MAX_LISTED = 6;
 
+export const OUTCOME_TEXT: Readonly<Record<AuditedGuest['outcome'], string>> = {
+  'stays-down': 'would stay down',
+  'by-hand': 'would wait for you',
+  automatic: 'would recover automatically',
+};
+
 /** The node's name: `pve1`, or `home/pve1` if there are several clusters. */
 export function nodeName({ cluster, node }: NodeAudit, audit: readonly NodeAudit[]): string {
   return new Set(audit.map((nodeAudit) => nodeAudit.cluster)).size > 1 ? `${cluster}/${node}` : node;
@@ -24,18 +30,16 @@ export function outcomeSummary({ containers }: NodeAudit): string {
   const { length } = containers;
   const [back, waiting, down] = [count('automatic'), count('by-hand'), count('stays-down')];
   if (length === 1)
-    return `${containers[0]?.container ?? ''} ${back > 0 ? 'comes back by itself' : waiting > 0 ? 'waits for you' : 'stays down'}`;
-  const some = (n: number, singular: string, many: string): string[] =>
-    n === 0 ? [] : [`${n} ${n === 1 ? singular : many}`];
-  const all = `${length === 2 ? 'both' : `all ${length}`} ${guestNoun(containers)}s`;
-  if (back === length) return `${all} come back by themselves`;
-  if (waiting === length) return `${all} wait for you`;
-  if (down === length) return `${all} stay down`;
-  return `of ${length} ${guestNoun(containers)}s ${[
-    ...some(down, 'stays down', 'stay down'),
-    ...some(waiting, 'waits for you', 'wait for you'),
-    ...some(back, 'comes back by itself', 'come back by themselves'),
-  ].join(', ')}`;
+    return `${containers[0]?.container ?? ''} ${OUTCOME_TEXT[containers[0]?.outcome ?? 'stays-down']}`;
+  const counts = [
+    [down, 'stays-down'],
+    [waiting, 'by-hand'],
+    [back, 'automatic'],
+  ] as const;
+  const whole = counts.find(([n]) => n === length);
+  if (whole !== undefined)
+    return `${length === 2 ? 'both' : `all ${length}`} ${guestNoun(containers)}s ${OUTCOME_TEXT[whole[1]]}`;
+  return `of ${length} ${guestNoun(containers)}s, ${counts.flatMap(([n, outcome]) => (n === 0 ? [] : [`${n} ${OUTCOME_TEXT[outcome]}`])).join(', ')}`;
 }
 
 /** Describes the longest recovery time and the largest data loss; empty: no guest recovers. */
@@ -47,19 +51,17 @@ export function worstText({ containers }: NodeAudit): string {
   return [
     ...(back.length === 0 || times.length < back.length
       ? []
-      : [
-          `${back.length > 1 ? 'the last one is back' : 'back'} in about ${formatRoughDuration(Math.max(...times))}`,
-        ]),
+      : [`downtime ${back.length > 1 ? 'up to ' : ''}about ${formatRoughDuration(Math.max(...times))}`]),
     ...(back.length === 0
       ? []
       : [
-          `${back.length > 1 ? 'up to ' : ''}${formatSpan(lost)} of data are lost${worst > lost ? `, at worst ${formatDuration(worst)}` : ''}`,
+          `data loss ${back.length > 1 ? 'up to ' : ''}${formatSpan(lost)}${worst > lost ? ` (at worst ${formatDuration(worst)})` : ''}`,
         ]),
   ].join(', ');
 }
 
 export interface AuditProblem {
-  /** The problem in one sentence: `db and web stay down: …`. */
+  /** The problem in one sentence: `db and web would stay down: …`. */
   readonly text: string;
   readonly remedy: string | null;
   readonly commands: readonly string[];
@@ -77,12 +79,10 @@ export function auditProblems({ containers, slowed, alertsLost }: NodeAudit): Au
     ...all.slice(0, MAX_LISTED).flatMap((group): AuditProblem[] => {
       const [first] = group;
       if (first === undefined) return [];
-      const [singular, many] =
-        first.outcome === 'stays-down' ? ['stays down', 'stay down'] : ['waits for you', 'wait for you'];
       const commands = commandsOf(group);
       return [
         {
-          text: `${listed(group.map(({ container }) => container))} ${group.length === 1 ? singular : many}: ${first.why ?? ''}`,
+          text: `${listed(group.map(({ container }) => container))} ${OUTCOME_TEXT[first.outcome]}: ${first.why ?? ''}`,
           remedy: first.remedy,
           commands: commands.slice(0, MAX_LISTED),
         },
@@ -102,7 +102,7 @@ export function auditProblems({ containers, slowed, alertsLost }: NodeAudit): Au
 }
 
 export function columnsOf({ containers }: NodeAudit): string[] {
-  return [guestNoun(containers).toUpperCase(), 'BACK ON', 'BACK IN', 'DATA LOST', 'AT WORST'];
+  return [guestNoun(containers).toUpperCase(), 'TARGET', 'DOWNTIME', 'DATA LOSS', 'MAX LOSS'];
 }
 
 /** A row for each guest that recovers; none in a large fleet. */
@@ -113,7 +113,9 @@ export function rowsOf({ containers }: NodeAudit, audit: readonly NodeAudit[]): 
     .map(({ container, to, back, lostMs, worstLossMs, outcome }) => [
       container,
       to ?? '?',
-      back === null ? '?' : `${formatRoughDuration(back.ms)}${outcome === 'by-hand' ? ' after you' : ''}`,
+      back === null
+        ? '?'
+        : `${formatRoughDuration(back.ms)}${outcome === 'by-hand' ? ' + your response' : ''}`,
       lostMs === null ? '?' : formatSpan(lostMs),
       worstLossMs === null ? '?' : formatDuration(worstLossMs),
     ]);
@@ -122,9 +124,7 @@ export function rowsOf({ containers }: NodeAudit, audit: readonly NodeAudit[]): 
 /** The text about unprotected guests on the node; null: there are none. */
 export function othersText({ others }: NodeAudit): string | null {
   if (others === 0) return null;
-  return others === 1
-    ? '1 other guest runs there, and nobody protects it'
-    : `${others} other guests run there, and nobody protects them`;
+  return `${counted(others, 'unprotected guest')} would also go down`;
 }
 
 /** The nodes that host guests of the inventory. */
@@ -137,13 +137,15 @@ export function emptyText(audit: readonly NodeAudit[]): string | null {
   const empty = audit.filter(({ containers }) => containers.length === 0);
   return empty.length === 0
     ? null
-    : `Nothing that is protected runs on ${listed(empty.map((nodeAudit) => nodeName(nodeAudit, audit)))}.`;
+    : `No protected guest runs on ${listed(empty.map((nodeAudit) => nodeName(nodeAudit, audit)))}.`;
 }
 
 /** A sentence for each manually stopped guest, which stays stopped. */
 export function offTexts(audit: readonly NodeAudit[]): string[] {
   return audit.flatMap(({ node, off }) =>
-    off.map(({ container, why }) => `${container} is off, and stays off when ${node} dies: ${why}.`),
+    off.map(
+      ({ container, why }) => `${container} is stopped, and would stay stopped if ${node} failed: ${why}.`,
+    ),
   );
 }
 
@@ -165,12 +167,13 @@ export function auditSummary(audit: readonly NodeAudit[]): string {
   const waiting = all.filter(({ outcome }) => outcome === 'by-hand').length;
   if (all.length === 0)
     return audit.some(({ off }) => off.length > 0)
-      ? 'Nothing that is protected runs now.'
-      : 'Nothing is protected.';
-  if (down.length > 0) return `If its node died now, ${listed(down)} would stay down.`;
-  const first = waiting === 0 ? '' : `; ${waiting} ${waiting === 1 ? 'waits' : 'wait'} for you first`;
+      ? 'No protected guest is running.'
+      : 'No guest is protected.';
+  if (down.length > 0)
+    return `${listed(down)} would stay down if ${down.length === 1 ? 'its node' : 'their nodes'} failed now.`;
+  const first = waiting === 0 ? '' : `; ${waiting} would wait for you first`;
   const other = audit.some(({ off }) => off.length > 0) ? 'other ' : '';
-  return `Every ${other}protected ${guestNoun(all)} comes back when its node dies${first}.`;
+  return `Every ${other}protected ${guestNoun(all)} would recover if its node failed${first}.`;
 }
 
 /** A note about the estimated times; null: none is needed. */
@@ -181,6 +184,6 @@ export function timesText(audit: readonly NodeAudit[]): string | null {
   if (back.length === 0) return null;
   if (back.every((guest) => guest.back === null)) return UNMEASURED;
   return back.some((guest) => guest.back?.answers === false)
-    ? 'These times are until the copy runs; how soon its service answers is untested.'
+    ? 'Downtime is counted until the copy runs; the startup time of its service is untested.'
     : null;
 }

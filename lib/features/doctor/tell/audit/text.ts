@@ -25,7 +25,7 @@ type Steps = readonly Advice[];
 
 function titled(steps: Steps, risks: Steps): (readonly [string, Steps])[] {
   return [
-    ['To lose less', steps],
+    ['To reduce data loss', steps],
     ['Risk', risks],
   ];
 }
@@ -70,7 +70,7 @@ export function auditText(
 
 /** The heading for a node: a hypothetical failure, or the current situation if the node is already down. */
 function nodeFailureHeading(node: NodeAudit, audit: readonly NodeAudit[]): string {
-  return `${nodeName(node, audit)} ${node.isDown ? 'is down' : 'dies'}`;
+  return node.isDown ? `${nodeName(node, audit)} is down` : `If ${nodeName(node, audit)} fails`;
 }
 
 /** The audit for a wiki, an issue, or the summary of a CI job. */
