@@ -30,7 +30,7 @@ export function checkGuests(context: DoctorContext): DoctorFinding[] {
             ...(guest.isProtected ? checkNativeAlternatives(cluster, guest, about) : []),
             // A separate finding reports that HA manages the guest, and what to do.
             ...(guest.isProtected && activeHaEntry(cluster, guest.at) === undefined
-              ? checkNodeReturn(cluster, guest, context.facts.state, about)
+              ? checkNodeReturn(cluster, guest, context, about)
               : []),
           ];
         }),

@@ -8,25 +8,26 @@ import { autostartBlockObstacle } from '../../../decide/proof/autostart-block.ts
 import { splitBrainExposures, reactionMs, type Exposure } from './split-brain-exposure.ts';
 import type { State } from '../../../model/state/state.ts';
 import type { DoctorFinding, Subject } from './facts.ts';
-import { finding, type ClusterContext, type GuestContext } from './context.ts';
+import { finding, type ClusterContext, type DoctorContext, type GuestContext } from './context.ts';
 
 export function checkNodeReturn(
   cluster: ClusterContext,
   context: GuestContext,
-  state: State,
+  { clusters, facts }: DoctorContext,
   about: Subject,
 ): DoctorFinding[] {
   return [
-    ...checkOriginalAutostart(cluster, context, about),
+    ...checkOriginalAutostart(cluster, context, clusters, about),
     ...checkPartitionRisk(cluster, context, about),
     ...checkManagedAutostart(context, about),
-    ...checkLostOnboot(context, state, about),
+    ...checkLostOnboot(context, facts.state, about),
   ];
 }
 
 function checkOriginalAutostart(
   { view, config }: ClusterContext,
   { guest, at, detail }: GuestContext,
+  clusters: readonly ClusterContext[],
   about: Subject,
 ): DoctorFinding[] {
   // In a pair the plug keeps the original stopped (pair.ts).
@@ -50,11 +51,23 @@ function checkOriginalAutostart(
         `the original ${detail?.onboot === true ? 'would start (onboot=1)' : 'could start'} when its failed node recovers, and cannot be kept stopped because ${obstacle.why}. ${accepted ? `The inventory accepts this (returnRisk: accepted), so ${most}` : 'A failover from a failed node would be blocked'}`,
         accepted
           ? `${remedy}, or disconnect ${at.node} from the network before you power it on after a failure`
-          : `${obstacle.fix === null ? '' : `${obstacle.fix}, or `}${remedy}`,
+          : ((view.standalone ? pairAdvice(clusters) : null) ??
+              `${obstacle.fix === null ? '' : `${obstacle.fix}, or `}${remedy}`),
       ),
       level: accepted ? 'note' : 'fail',
     },
   ];
+}
+
+/** The `init --pair` commands that the inventory allows; null: it has fewer than two stand-alone nodes. */
+function pairAdvice(clusters: readonly ClusterContext[]): string | null {
+  const standalone = clusters.filter(({ view }) => view?.standalone === true).length;
+  if (standalone < 2) return null;
+  const manual =
+    '`proxwarden init --pair manual` (sets failover.autostart: proxwarden; you confirm each failover)';
+  return standalone === 2
+    ? `run \`proxwarden init --pair automatic\` (needs a smart plug on each node) or ${manual}; see docs/standalone.md`
+    : `run ${manual}; see docs/standalone.md`;
 }
 
 /** Reports guests that fail over only because the other nodes report their node offline. */

@@ -266,10 +266,10 @@ function partitionText(consequence: Consequence, all: readonly Consequence[]): s
 
 /** `columns`: Infinity disables line wrapping. */
 export function predictionTable(rows: readonly PredictionRow[], columns: number): string {
-  const header = ['IF', guestNoun(rows).toUpperCase(), 'THEN'] as const;
+  const header = ['IF', 'GUEST', 'THEN'] as const;
   const width = (cells: readonly string[], most: number): number =>
     Math.min(Math.max(...cells.map((c) => c.length)), most);
-  const first = width([header[0], ...rows.map((r) => r.event)], columns < 100 ? 14 : 24);
+  const first = width([header[0], ...rows.map((r) => r.event)], columns < 100 ? 15 : 24);
   const second = width([header[1], ...rows.map((r) => r.containers.join(', '))], columns < 100 ? 14 : 28);
   const rest = Math.max(columns - first - second - 4, 30);
   const lines = [line([header[0]], [header[1]], [header[2]], first, second)];

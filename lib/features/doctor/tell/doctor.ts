@@ -20,6 +20,8 @@ const INDENT = ' '.repeat(6);
 const MAX_NAMED = 6;
 /** The higher limit for names that appear nowhere else in the output. */
 const MAX_LISTED = 20;
+/** The widest name column in a terminal of fewer than 100 columns. */
+const NARROW_NAME = 16;
 
 /** `columns`: Infinity disables line wrapping. `now`: epoch ms. */
 export function doctorReport(diagnosis: Diagnosis, columns: number, now: number): string {
@@ -137,12 +139,19 @@ const ORDER: readonly SubjectKind[] = [
 function subjectBlock(cluster: string | null, all: readonly SubjectLine[], columns: number): string {
   const lines = folded(all);
   const sorted = lines.toSorted((a, b) => ORDER.indexOf(a.kind) - ORDER.indexOf(b.kind));
-  const names = Math.min(Math.max(...sorted.map((line) => line.name.length)), 32);
+  // In a narrow terminal, a long name gets its own line, so that the summaries keep their width.
+  const fitting = sorted
+    .map(({ name }) => name.length)
+    .filter((length) => columns >= 100 || length <= NARROW_NAME);
+  const names = Math.min(Math.max(0, ...fitting), 32);
   const rows = sorted.flatMap((line) => {
     const head = `  ${LABEL[line.level].padEnd(5)} ${line.label.padEnd(10)}  ${line.name.padEnd(names)}  `;
-    const [text = '', ...more] = wrapText(subjectText(line), Math.max(columns - head.length, 24), '');
-    return [`${head}${text}`, ...more.map((candidate) => `${' '.repeat(head.length)}${candidate}`)].map(
-      (row) => row.trimEnd(),
+    const hasOwnLine = columns < 100 && line.name.length > names;
+    const indent = hasOwnLine ? head.length - line.name.length + names : head.length;
+    const texts = wrapText(subjectText(line), Math.max(columns - indent, 24), '');
+    const [text = '', ...more] = hasOwnLine ? ['', ...texts] : texts;
+    return [`${head}${text}`, ...more.map((rest) => `${' '.repeat(indent)}${rest}`)].map((row) =>
+      row.trimEnd(),
     );
   });
   return [cluster ?? 'ProxWarden host', ...rows].join('\n');

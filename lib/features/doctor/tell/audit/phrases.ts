@@ -1,6 +1,5 @@
 /** The wording of an audit, shared by all output formats. Pure. */
 import { formatRoughDuration } from '../../../../decide/times/estimates.ts';
-import { guestNoun } from '../../../../model/cluster/guest-kind.ts';
 import { counted, listed } from '../../../../util/text.ts';
 import { formatDuration, formatSpan } from '../../../../util/units.ts';
 import { commandsOf, UNMEASURED } from '../consequences.ts';
@@ -38,8 +37,8 @@ export function outcomeSummary({ containers }: NodeAudit): string {
   ] as const;
   const whole = counts.find(([n]) => n === length);
   if (whole !== undefined)
-    return `${length === 2 ? 'both' : `all ${length}`} ${guestNoun(containers)}s ${OUTCOME_TEXT[whole[1]]}`;
-  return `of ${length} ${guestNoun(containers)}s, ${counts.flatMap(([n, outcome]) => (n === 0 ? [] : [`${n} ${OUTCOME_TEXT[outcome]}`])).join(', ')}`;
+    return `${length === 2 ? 'both' : `all ${length}`} guests ${OUTCOME_TEXT[whole[1]]}`;
+  return `of ${length} guests, ${counts.flatMap(([n, outcome]) => (n === 0 ? [] : [`${n} ${OUTCOME_TEXT[outcome]}`])).join(', ')}`;
 }
 
 /** Describes the longest recovery time and the largest data loss; empty: no guest recovers. */
@@ -92,7 +91,7 @@ export function auditProblems({ containers, slowed, alertsLost }: NodeAudit): Au
       ? []
       : [
           {
-            text: `${counted(rest, `more ${guestNoun(containers)}`)}, for other reasons`,
+            text: `${counted(rest, 'more guest')}, for other reasons`,
             remedy: null,
             commands: [],
           },
@@ -101,9 +100,7 @@ export function auditProblems({ containers, slowed, alertsLost }: NodeAudit): Au
   ];
 }
 
-export function columnsOf({ containers }: NodeAudit): string[] {
-  return [guestNoun(containers).toUpperCase(), 'TARGET', 'DOWNTIME', 'DATA LOSS', 'MAX LOSS'];
-}
+export const AUDIT_COLUMNS: readonly string[] = ['GUEST', 'TARGET', 'DOWNTIME', 'DATA LOSS', 'MAX LOSS'];
 
 /** A row for each guest that recovers; none in a large fleet. */
 export function rowsOf({ containers }: NodeAudit, audit: readonly NodeAudit[]): string[][] {
@@ -173,7 +170,7 @@ export function auditSummary(audit: readonly NodeAudit[]): string {
     return `${listed(down)} would stay down if ${down.length === 1 ? 'its node' : 'their nodes'} failed now.`;
   const first = waiting === 0 ? '' : `; ${waiting} would wait for you first`;
   const other = audit.some(({ off }) => off.length > 0) ? 'other ' : '';
-  return `Every ${other}protected ${guestNoun(all)} would recover if its node failed${first}.`;
+  return `Every ${other}protected guest would recover if its node failed${first}.`;
 }
 
 /** A note about the estimated times; null: none is needed. */

@@ -5,7 +5,7 @@ import { capitalize } from '../../../../util/text.ts';
 import { code, list, escapeMarkdown, table as markdownTable } from '../../../../tell/formats/markdown.ts';
 import type { Advice, NodeAudit } from './model.ts';
 import {
-  columnsOf,
+  AUDIT_COLUMNS,
   emptyText,
   outcomeSummary,
   nodeName,
@@ -49,10 +49,10 @@ export function auditText(
       ]),
       ...(rows.length === 0
         ? []
-        : table(columnsOf(node), rows, columns - INDENT.length)
+        : table(AUDIT_COLUMNS, rows, columns - INDENT.length)
             .split('\n')
             .map((line) => `${INDENT}${line}`)),
-      ...(others === null ? [] : [`${INDENT}${others}`]),
+      ...(others === null ? [] : wrapHanging(others, columns, INDENT)),
     ].join('\n');
   });
   const end = [emptyText(audit) ?? [], offTexts(audit), auditSummary(audit), timesText(audit) ?? []].flat();
@@ -101,7 +101,7 @@ export function auditMarkdown(audit: readonly NodeAudit[], steps: Steps = [], ri
           ? []
           : [
               markdownTable(
-                columnsOf(node).map(capitalize),
+                AUDIT_COLUMNS.map(capitalize),
                 rows.map((row) => row.map(escapeMarkdown)),
               ),
             ]),
