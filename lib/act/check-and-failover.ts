@@ -255,7 +255,12 @@ async function reportDecisions(
     const key = `decision ${decision.container}`;
     const signature = [decision.kind, ...decision.gates.filter((g) => !g.ok).map((g) => g.gate)].join(' ');
     if (decision.kind !== 'none')
-      reporter.report({ kind: 'decision', decision, repeated: before[key] === signature });
+      reporter.report({
+        kind: 'decision',
+        decision,
+        repeated: before[key] === signature,
+        ...(dryRun ? { dryRun } : {}),
+      });
     if (before[key] !== signature) changed[key] = signature;
   }
   if (!dryRun && Object.keys(changed).length > 0)

@@ -2,6 +2,7 @@
 import type { ArgumentsCamelCase, Argv } from 'yargs';
 import type { ExitCode } from '../util/errors.ts';
 import type { Runtime } from '../model/runtime.ts';
+import { printDryRun } from './terminal/print.ts';
 import type { Prompter } from './terminal/prompt.ts';
 
 /** Where results and progress go. It is injected, so that scenarios can run commands in one process. */
@@ -52,6 +53,7 @@ export function defineCommand<T>(command: Command<T>): RegisteredCommand {
         describe,
         (y) => command.flags(y),
         async (args) => {
+          if (args['dryRun'] === true && args['quiet'] !== true) printDryRun(invocation.io);
           done(await command.run(args, invocation));
         },
       );

@@ -54,7 +54,7 @@ export async function main(
     }
     const first = words.find((word) => !word.startsWith('-'));
     if (commandName === undefined && first !== undefined)
-      throw new UsageError(`there is no command ${first}`, closestMatch(first, Object.keys(commands)));
+      throw new UsageError(`unknown command ${first}`, closestMatch(first, Object.keys(commands)));
     // Without arguments on a terminal, list the commands.
     if (commandName === undefined && (words.includes('--help') || (words.length === 0 && io.tty))) {
       io.out((words.includes('--all') ? fullHelp : shortHelp)(commands, widthOf(io)));
@@ -139,7 +139,7 @@ async function parseAndRun(
       'dot-notation': false,
     })
     .middleware(keepLastValue, true)
-    .demandCommand(1, 'a command is needed')
+    .demandCommand(1, 'missing command')
     .fail((message, error) => {
       // A YError is yargs' own, about a flag; any other error comes from the command.
       if (error instanceof Error && error.name !== 'YError') throw error;
@@ -150,7 +150,9 @@ async function parseAndRun(
     // Registering the other commands would only slow down every start.
     else if (words.includes(name))
       cli = cli.command(entry.usage, entry.describe, {}, () => {
-        throw new UsageError(`${commandName ?? ''} and ${name}: one command at a time, and before its flags`);
+        throw new UsageError(
+          `${commandName ?? ''} and ${name} are both commands; specify one command, followed by its flags`,
+        );
       });
   }
   let printed = '';
@@ -217,7 +219,7 @@ function reportError(
     return exitCode;
   };
   if (error instanceof UsageError) {
-    const suggestion = error.meant === undefined ? '' : `: did you mean ${error.meant}?`;
+    const suggestion = error.meant === undefined ? '' : `; did you mean ${error.meant}?`;
     const help = `proxwarden ${command === undefined ? '' : `${command} `}--help`;
     return fail(
       `${plainText(error.message, MAX_USAGE_MESSAGE_LENGTH)}${suggestion} (see \`${help}\`)`,
@@ -239,8 +241,12 @@ function reportError(
       );
     return error.exitCode;
   }
-  if (interrupted) return fail('interrupted; nothing was begun that is not in the journal', EXIT.failed);
-  fail(`unexpected: ${oneLine(messageOf(error))} (a bug; --log-level debug shows where)`, EXIT.failed);
+  if (interrupted)
+    return fail('interrupted; any operation that had started is recorded in its journal', EXIT.failed);
+  fail(
+    `unexpected error: ${oneLine(messageOf(error))} (this is a bug; --log-level debug prints the stack trace)`,
+    EXIT.failed,
+  );
   if (debug && error instanceof Error) printErr(io, error.stack ?? '');
   return EXIT.failed;
 }

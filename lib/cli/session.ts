@@ -52,7 +52,7 @@ function warnIfBroken(broken: InventoryError | null, { io }: Invocation): void {
 /** Describes the broken inventory in a sentence, with the place of the first problem. */
 export function brokenInventoryText({ problems: [first] }: InventoryError): string {
   const where = first === undefined || first.line === 0 ? (first?.file ?? '') : `${first.file}:${first.line}`;
-  return `the inventory is broken (${where}): ProxWarden goes by the last valid one`;
+  return `the inventory is invalid (${where}); ProxWarden uses the last valid one`;
 }
 
 type EffectiveInventory = Pick<OpenedInventory, 'inventory' | 'saveCache'> & {
@@ -77,7 +77,7 @@ export async function openEffectiveInventory(
     const last = await loadFallbackInventory(runDirsOf(args, invocation), invocation.runtime).catch(
       (why: unknown) => {
         if (!(why instanceof StateError)) throw why;
-        printWarnings(invocation.io, [`what was valid last can't be gone by: ${why.message}`]);
+        printWarnings(invocation.io, [`cannot use the last valid inventory: ${why.message}`]);
         return null;
       },
     );
@@ -147,7 +147,7 @@ export async function openSession(
   const worldWritable = findWorldWritable(inventory.dir);
   if (worldWritable !== null)
     throw new InputError(
-      `every user of this machine can write ${worldWritable.path}, and so say what is run here and where the token goes`,
+      `${worldWritable.path} is world-writable, so any local user could make ProxWarden run commands or send the API token elsewhere`,
       { hint: worldWritable.fix },
     );
   const saveLastValid =
@@ -238,7 +238,7 @@ export function selectGuests(
   for (const name of names) requireGuest(inventory, name);
   if (cluster !== undefined && !Object.hasOwn(inventory.clusters, cluster))
     throw new InputError(
-      `there is no cluster ${cluster} in the inventory (${Object.keys(inventory.clusters).join(', ')})`,
+      `unknown cluster ${cluster} (the inventory has ${Object.keys(inventory.clusters).join(', ')})`,
     );
   if (names.length === 0 && cluster === undefined) return undefined;
   const all = Object.values(inventory.guests).filter((c) => cluster === undefined || c.cluster === cluster);
@@ -252,7 +252,7 @@ export function requireGuest(inventory: Inventory, name: string): ProtectedGuest
     const names = Object.keys(inventory.guests);
     const suggestion = closestMatch(name, names);
     throw new InputError(
-      `there is no ${plainText(name, 80)} in the inventory (${names.join(', ') || 'it has none'})`,
+      `unknown guest ${plainText(name, 80)} (the inventory has ${names.join(', ') || 'no guests'})`,
       suggestion === undefined ? {} : { hint: `did you mean ${suggestion}?` },
     );
   }

@@ -1,4 +1,5 @@
 /** Builds `status` from the stored state, once or repeatedly. It makes no API calls and runs no checks. */
+import { operationLabel } from '../model/step-names.ts';
 import { busyGuests } from '../act/operation/running.ts';
 import { assess } from '../decide/decide.ts';
 import { displacedGuests } from '../decide/copies/home.ts';
@@ -110,17 +111,10 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
     )
       .filter(({ container }) => isSelected(container))
       .map((overview) => ({ ...overview, text: standbyText(overview, now) })),
-    operations: [...ended.slice(-RECENT_OPERATIONS), ...cut].map(
-      ({ id, kind, container, status, createdAt, endedAt, reason }) => ({
-        id,
-        kind,
-        container,
-        status,
-        createdAt,
-        endedAt,
-        reason,
-      }),
-    ),
+    operations: [...ended.slice(-RECENT_OPERATIONS), ...cut].map((op) => {
+      const { id, kind, container, status, createdAt, endedAt, reason } = op;
+      return { id, kind, label: operationLabel(op), container, status, createdAt, endedAt, reason };
+    }),
     paused: state.paused,
     maintenance: maintenanceRows(state, observation),
     limits: { ...inventory.limits, withinHour: failoversWithinHour(state, now) },

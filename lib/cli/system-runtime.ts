@@ -33,16 +33,16 @@ export function systemRuntime(env: Runtime['env'] = process.env): Runtime {
     certificate: async (endpoint, options) => {
       const { readCertificate } = await import('../observe/certificate.ts');
       const shown = readCertificate(endpoint, { clock: systemClock, ...options });
-      return waitingFor(`${endpoint} to show its certificate`, shown);
+      return waitingFor(`the certificate of ${endpoint}`, shown);
     },
     probe: async (spec, signal) =>
-      waitingFor(`${spec.label} to answer`, (await loadProbe()).runProbe(spec, deps, signal), 'check'),
+      waitingFor(`${spec.label} to respond`, (await loadProbe()).runProbe(spec, deps, signal), 'check'),
     slots: async () => {
       const { findFping, FPING_SLOTS } = await import('../observe/probes/fping.ts');
       return findFping(deps.path) === undefined ? {} : { pings: FPING_SLOTS };
     },
     exec: async (request) =>
-      waitingFor(`${request.file} to end`, (await import('../system/exec.ts')).execFile(request)),
+      waitingFor(`${request.file} to finish`, (await import('../system/exec.ts')).execFile(request)),
     mail: async (request, limitMs, signal) => {
       const { sendMail } = await import('../tell/notify/mail.ts');
       return sendMail(request, limitMs, signal);
@@ -61,7 +61,7 @@ export function systemRuntime(env: Runtime['env'] = process.env): Runtime {
     },
     shell: async (request) => {
       const { rootShell } = await import('../shell/ssh.ts');
-      return waitingFor(`the shell of ${request.node} to answer`, rootShell(request, deps));
+      return waitingFor(`the root shell on ${request.node}`, rootShell(request, deps));
     },
   };
 }

@@ -2,12 +2,12 @@
 import type { Situation } from '../model/situation.ts';
 import type { RequiredProof } from '../model/inventory/inventory.ts';
 import { assess } from './decide.ts';
-import { copyKey } from './copies/names.ts';
+import { copyName } from './copies/names.ts';
 import type { Proof } from '../model/decision.ts';
 import { isProofSufficient, proofOf, stepsToRaiseProof } from './proof/proof.ts';
 
 export interface CopyProof {
-  /** `pve1/101@0`. */
+  /** `CT 101 on pve1`. */
   readonly copy: string;
   readonly proof: Proof;
   /** The proof that the inventory requires, and whether the level meets it. */
@@ -32,7 +32,7 @@ export function copyProofs(input: Situation): ReadonlyMap<string, readonly CopyP
         const enough = isProofSufficient(proof, guest.failover);
         const wanted = copy === current && verdict.kind === 'healthy';
         const raise = stepsToRaiseProof(proof, guest.failover);
-        return { copy: copyKey(copy), proof: { ...proof, raise }, required, enough, wanted };
+        return { copy: copyName(copy, guest.cluster), proof: { ...proof, raise }, required, enough, wanted };
       });
       return [guest.name, proofs];
     }),

@@ -24,6 +24,11 @@ export function blockingGate(gates: readonly Gate[]): Gate | undefined {
   return blocking.find((gate) => ruleOf(gate).expires !== true) ?? blocking[0] ?? failed[0];
 }
 
+/** Whether the decision is about a failback. No other decision has the `home` gate. */
+export function isFailback({ gates }: Pick<Decision, 'gates'>): boolean {
+  return gates.some(({ gate }) => gate === 'home');
+}
+
 /** The decision with a failed gate as its reason, and without an action. `gates`: all gates that were checked. */
 export function stopAt(
   decision: Decision,

@@ -47,7 +47,10 @@ export type Event =
   | {
       readonly kind: 'decision';
       readonly decision: Decision;
-      /** As in the run before. */ readonly repeated: boolean;
+      /** The previous run decided the same. */
+      readonly repeated: boolean;
+      /** The decision is not executed. */
+      readonly dryRun?: true;
     }
   | {
       readonly kind: 'operation-started';
@@ -169,7 +172,8 @@ export function isTransition(event: Event): boolean {
     case 'brake':
       return true;
     case 'decision':
-      return !event.repeated && event.decision.kind !== 'none' && event.decision.kind !== 'wait';
+      if (event.repeated || event.dryRun === true) return false;
+      return event.decision.kind !== 'none' && event.decision.kind !== 'wait';
     case 'note':
       return event.level === 'warn';
     case 'counted':

@@ -142,6 +142,8 @@ export const Operation = z.object({
     vmid: z.number().int().nullable().default(null),
     /** The operation has one of the slots for concurrent restores. Journals of an earlier version always have one. */
     turn: z.boolean().default(true),
+    /** The failover was requested as a failback. Used only for display. */
+    failback: z.literal(true).optional(),
     /** The copy exists (its restore has succeeded). */
     restored: z.boolean(),
     /** The latest time at which a standby became the copy; absent: none has. */

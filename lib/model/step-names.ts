@@ -1,4 +1,5 @@
-/** How steps are displayed. Journals and JSON keep the stored names, which later runs and other versions look for. */
+/** How steps and operations are displayed. Journals and JSON keep the stored names, which later runs look for. */
+import type { Operation } from './operation.ts';
 
 /** Labels by stored name. A step that is not listed is displayed under its stored name. */
 export const STEP_LABELS: ReadonlyMap<string, string> = new Map(
@@ -65,4 +66,13 @@ export function stepLabel(stored: string): string {
   const [, name = stored, attempt] = /^(.+) #(\S+)$/.exec(stored) ?? [];
   const label = STEP_LABELS.get(name) ?? name;
   return attempt === undefined ? label : `${label} (attempt ${attempt})`;
+}
+
+/** How versions without `data.failback` began the reason of a failback. Never reword it. */
+const LEGACY_FAILBACK = 'back home: ';
+
+/** What an operation is called. A failback is stored as a failover. */
+export function operationLabel({ kind, reason, data }: Operation): string {
+  if (kind === 'drill') return 'test restore';
+  return data.failback === true || reason.startsWith(LEGACY_FAILBACK) ? 'failback' : kind;
 }

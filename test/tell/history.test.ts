@@ -97,3 +97,31 @@ test('a planned move was down from its stop on; what was called off moved nothin
   );
   assert.deepEqual(moves, ['pve1/101 → pve2/1000101', null]);
 });
+
+test('a failback is shown as one, also from the journal of an earlier version', () => {
+  const labels = [
+    moved({ data: { ...moved().data, failback: true } }),
+    moved({ reason: 'back home: stop' }),
+    moved(),
+  ]
+    .flatMap((op) => historyOf([op]))
+    .map(({ kind, label }) => [kind, label]);
+  assert.deepEqual(labels, [
+    ['failover', 'failback'],
+    ['failover', 'failback'],
+    ['failover', 'failover'],
+  ]);
+});
+
+test('the table names a VM as one, and fits 80 columns', () => {
+  const action = dueWorld().decides().action ?? assert.fail();
+  const from = { ...action.from, type: 'qemu' } as const;
+  const rows = historyOf([moved({ container: 'homeassistant-garage', action: { ...action, from } })]);
+  assert.equal(rows[0]?.moveText, 'VM 101 on pve1 → VM 1000101 on pve2');
+  assert.deepEqual(
+    historyTable(rows, 80)
+      .split('\n')
+      .filter((line) => line.length > 80),
+    [],
+  );
+});

@@ -257,3 +257,15 @@ test('a long list on the screen leaves the processor to the failovers that it sh
   const spentMs = Number(lines.find((line) => /^\s*\d+$/.test(line)));
   assert.ok(spentMs > 0 && spentMs < staysMs / 4, `${spentMs} ms of ${staysMs}: ${lines.join('|')}`);
 });
+
+test('the finished list has labels, and omits steps that were skipped or not needed', async () => {
+  const { screen } = await draw([
+    { ...EVENTS['operation-started'], steps: ['prove', 'retire', 'lift protection'] },
+    step('retire', 'step-started'),
+    step('retire', 'step-done'),
+    step('lift protection', 'step-started'),
+    { ...EVENTS['step-done'], step: 'lift protection', skipped: true },
+    { ...EVENTS['operation-ended'], status: 'done' },
+  ]);
+  assert.deepEqual(lastFrame(screen), ['✔ dns: op-1', '  ✔ block autostart: restored']);
+});

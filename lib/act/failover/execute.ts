@@ -28,6 +28,7 @@ import { finishOperation } from '../operation/end.ts';
 import { abandonCopy, actionOf, runFailover, failoverStepNames } from './failover.ts';
 import { inPlaceSteps, runInPlace } from './in-place.ts';
 import { NoQuorumError, type OperationContext } from '../operation/steps.ts';
+import { isFailback } from '../../decide/gate.ts';
 import { createOperation } from '../operation/create.ts';
 import type { OperationOutcome } from '../operation/outcome.ts';
 import { QueuedError, acquiresSlotLater, whyQueued } from '../operation/restore-slot.ts';
@@ -65,6 +66,7 @@ export async function beginOperation(
     ...(estimate == null
       ? {}
       : { expected: { ms: estimate.restoreMs + estimate.answerMs, answers: estimate.answers } }),
+    ...(isFailback(decision) ? ({ failback: true } as const) : {}),
   };
   const op = createOperation(context, guest, { kind, reason: decision.why, action, data }, (running) => {
     const why = action === null ? null : whyQueued(context, action, running);

@@ -10,11 +10,14 @@ import { InputError } from '../../util/errors.ts';
 import { observe } from '../../observe/observe.ts';
 import type { ActContext } from '../operation/context.ts';
 import { refuseBusy } from '../operation/running.ts';
+import { storedKind } from '../../model/cluster/guest-kind.ts';
 import { getOwn } from '../../util/lists.ts';
 import { removeConfigs } from '../../state/saved-configs.ts';
 
 export interface ForgottenGuest {
   readonly container: string;
+  /** Absent: a container. */
+  readonly type?: 'qemu';
   /** The guest's current copy, `pve2/1000101@1`, which is left untouched; null if it was not found. */
   readonly current: string | null;
   /** The superseded copies that ProxWarden no longer keeps stopped, and what still does. */
@@ -61,6 +64,7 @@ export async function forgetGuest(
   const current = found?.copies.current ?? cached;
   return {
     container: name,
+    ...storedKind(current ?? found?.copies.superseded[0] ?? {}),
     current: current === null ? null : copyKey(current),
     superseded: (found?.copies.superseded ?? []).map((old) => ({
       copy: copyKey(old),

@@ -13,12 +13,12 @@ export interface EndFlags {
 /** The end time in epoch ms, or null if the flags set none. Throws InputError unless it is in the future. */
 export function parseEndTime(flags: EndFlags, now: number): number | null {
   if (flags.for !== undefined && flags.until !== undefined)
-    throw new InputError("--for and --until don't go together");
+    throw new InputError('--for and --until cannot be combined');
   const flagName = flags.for === undefined ? '--until' : '--for';
   const text = flags.for ?? flags.until;
   if (text === undefined) return null;
   const end = flags.for === undefined ? parseTime(text, now) : now + parseDurationFlag('--for', text);
-  if (end <= now) throw new InputError(`${flagName} ${plainText(text)} is over already`);
+  if (end <= now) throw new InputError(`${flagName} ${plainText(text)} is in the past`);
   return end;
 }
 
@@ -43,8 +43,8 @@ function parseTime(text: string, now: number): number {
   const isDateTime = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d)?(Z|[+-]\d\d:\d\d)?$/.test(text);
   const at = isDateTime ? Date.parse(text.replace(' ', 'T')) : Number.NaN;
   if (Number.isNaN(at))
-    throw new InputError(`--until ${plainText(text)} is no time`, {
-      hint: "write 06:00, or 2026-12-01T06:00 (this machine's time), or 2026-12-01T06:00Z",
+    throw new InputError(`--until ${plainText(text)} is not a valid time`, {
+      hint: 'use 06:00 or 2026-12-01T06:00 (local time), or 2026-12-01T06:00Z (UTC)',
     });
   return at;
 }

@@ -34,18 +34,18 @@ export function flagsInHelp(help: string): string[] {
 type MessageRewrite = readonly [RegExp, (found: readonly string[], usage: string) => string];
 
 const MESSAGE_REWRITES: readonly MessageRewrite[] = [
-  [/^Not enough non-option arguments/, (_, usage) => `something is missing: proxwarden ${usage}`],
-  [/^Too many non-option arguments/, (_, usage) => `there are too many words: proxwarden ${usage}`],
+  [/^Not enough non-option arguments/, (_, usage) => `missing argument; usage: proxwarden ${usage}`],
+  [/^Too many non-option arguments/, (_, usage) => `too many arguments; usage: proxwarden ${usage}`],
   [/^Not enough arguments following: (.+)$/, ([, name = '']) => `--${name} needs a value`],
   [/^Missing argument values?: (.+)$/, ([, name = '']) => `--${name} needs a value`],
   [
     /^Arguments (\S+) and (\S+) are mutually exclusive$/,
-    ([, flag = '', other = '']) => `--${flag} and --${other} don't go together`,
+    ([, flag = '', other = '']) => `--${flag} and --${other} cannot be combined`,
   ],
   [
     /^Invalid values: Argument: (\S+), Given: (.+?), Choices: (.+)$/,
     ([, name = '', given = '', choices = '']) =>
-      `${name} can't be ${given}; it is one of ${choices.replaceAll('"', '')}`,
+      `invalid ${name} ${given}; choose from ${choices.replaceAll('"', '')}`,
   ],
 ];
 
@@ -83,6 +83,6 @@ function unknownArguments(names: readonly string[], argv: readonly string[]): Us
       .map((word) => word.replace(/=.*$/, ''))
       .find((word) => word.startsWith('-') && word.replace(/^--?/, '') === name) ?? name;
   const typed = [...new Set(names.map(asTyped))].join(', ');
-  const message = `there is no ${names.length > 1 ? 'such argument or flag' : 'argument or flag'}: ${typed}`;
+  const message = `unknown ${names.length > 1 ? 'arguments or flags' : 'argument or flag'}: ${typed}`;
   return /^--\S+$/.test(typed) ? new UnknownFlagError(message, typed) : new UsageError(message);
 }

@@ -27,7 +27,7 @@ interface AckArgs extends CommonArgs {
 export async function runAck(args: AckArgs, invocation: Invocation): Promise<ExitCode> {
   if (args.fenced !== undefined) {
     if (args.name !== undefined || args.forgetCopy)
-      throw new InputError('ack is about a guest or, with --fenced, about a node: not both at once');
+      throw new InputError('--fenced NODE cannot be combined with a guest name or --forget-copy');
     const session = await openSession(args, invocation, { lenient: true, despiteBroken: true });
     try {
       return await confirm(session, resolveNode(session.inventory, args.fenced), args);
@@ -35,7 +35,8 @@ export async function runAck(args: AckArgs, invocation: Invocation): Promise<Exi
       await session.close();
     }
   }
-  if (args.name === undefined) throw new InputError('which guest? `ack NAME` (or `ack --fenced NODE`)');
+  if (args.name === undefined)
+    throw new InputError('missing guest name; run `proxwarden ack NAME` or `proxwarden ack --fenced NODE`');
   const inventory = await openInventoryOrFallback(args, invocation);
   const guest = requireGuest(inventory, args.name);
   const { clock } = invocation.runtime;
@@ -68,9 +69,9 @@ export async function runAck(args: AckArgs, invocation: Invocation): Promise<Exi
   const forgotten = args.forgetCopy ? (before?.current ?? null) : null;
   const text = [
     before?.error == null
-      ? `${guest.name}: there was no error; its counts start anew`
-      : `${guest.name}: acknowledged: ${before.error.reason}`,
-    ...(forgotten === null ? [] : [`${copyName(forgotten)} is forgotten`]),
+      ? `${guest.name}: not in the error state; failure counts reset`
+      : `${guest.name}: error state cleared (${before.error.reason})`,
+    ...(forgotten === null ? [] : [`${copyName(forgotten)} is no longer tracked`]),
   ].join('; ');
   printOut(
     invocation.io,
@@ -85,7 +86,7 @@ function refuseIfSeen({ cluster, node, vmid }: Copy, dir: string, now: number): 
   const there = observation?.clusters[cluster]?.guests.find((g) => g.vmid === vmid && g.node === node);
   if (observation === null || there === undefined) return;
   throw new BlockedError(
-    `${guestLabel(there)} on ${node} is not forgotten: the last run saw it there (${there.status}), ${formatAgo(observation.at, now)}`,
-    { hint: 'if it has been removed since, run `proxwarden check`, and then this again' },
+    `cannot forget ${guestLabel(there)} on ${node} because it still existed at the last poll (${there.status}, ${formatAgo(observation.at, now)})`,
+    { hint: 'if you have removed it since, run `proxwarden check`, then repeat this command' },
   );
 }

@@ -44,21 +44,26 @@ export async function runBackup(args: BackupArgs, invocation: Invocation): Promi
       names.length === 0
         ? Object.values(session.inventory.guests).filter((c) => c.mode !== 'off')
         : names.map((n) => requireGuest(session.inventory, n));
-    if (args.all && action !== 'prune') throw new InputError('--all is for `backup prune`');
+    if (args.all && action !== 'prune') throw new InputError('--all applies only to `backup prune`');
     if (action === 'list') return await list(session, guests);
     if (action === 'prune') return await prune(session, names.length > 0, guests, args);
     if (action === 'create') return await create(session, guests, args.dryRun);
     const [guest] = guests;
     if (guest === undefined || guests.length !== 1 || args.volid === undefined)
-      throw new InputError(`\`backup ${action} NAME --volid VOLID\``);
+      throw new InputError(
+        `specify one guest and one backup: \`proxwarden backup ${action} NAME --volid VOLID\``,
+      );
     const { current, node, backups } = await listGuestBackups(session, guest);
     const { storage } = guestForCluster(guest, current.cluster).backup;
     if (!backups.some((b) => b.volid === args.volid))
-      throw new FailedError(`there is no backup ${args.volid} of ${guest.name} on ${storage}`);
+      throw new FailedError(`backup ${args.volid} of ${guest.name} not found on ${storage}`);
     const api = await quorateApi(session, current.cluster);
     if (!args.dryRun)
       await setProtection(session, api, { node, storage, volid: args.volid }, action === 'protect');
-    printOut(invocation.io, `${args.volid} ${args.dryRun ? 'would be' : 'is'} ${action}ed`);
+    printOut(
+      invocation.io,
+      args.dryRun ? `would ${action} ${args.volid}` : `${args.volid} is now ${action}ed`,
+    );
     return EXIT.ok;
   } finally {
     await session.close();
@@ -99,12 +104,9 @@ async function prune(
 ): Promise<ExitCode> {
   const without = guests.filter((c) => c.backup.keep === null).map((c) => c.name);
   if (without.length > 0 && (named || without.length === guests.length))
-    throw new InputError(
-      `the inventory does not say what to keep of ${without.join(', ')}: nothing is pruned`,
-      {
-        hint: 'add backup: { keep: 3 } or { keep: { last: 3, daily: 7, weekly: 4 } }',
-      },
-    );
+    throw new InputError(`nothing was pruned because backup.keep is not set for ${without.join(', ')}`, {
+      hint: 'add backup: { keep: 3 } or { keep: { last: 3, daily: 7, weekly: 4 } }',
+    });
   const { io } = session.invocation;
   const rows: PruneRow[] = [];
   const removed: string[] = [];
@@ -135,7 +137,7 @@ async function prune(
   }
   if (failures.length > 0)
     throw new FailedError(
-      `${failures.length} of ${marked.length} backups were not removed: ${failures.join('; ')}`,
+      `${failures.length} of ${marked.length} backups could not be removed: ${failures.join('; ')}`,
     );
   return dryRun && marked.length > 0 ? EXIT.unhealthy : EXIT.ok;
 }

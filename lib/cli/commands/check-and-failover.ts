@@ -159,7 +159,7 @@ function tooOften({ inventory }: Session, { everyMs }: RepeatSchedule): string[]
   if (!Number.isFinite(shortest) || 2 * everyMs >= shortest) return [];
   const [every, half] = [formatDuration(everyMs), formatDuration(shortest / 2)];
   return [
-    `--every ${every}: counts move every ${half} at most, which is half of the shortest \`interval\` (${formatDuration(shortest)})`,
+    `--every ${every}: failures are counted at most once every ${half}, half of the shortest \`interval\` (${formatDuration(shortest)})`,
   ];
 }
 
@@ -216,7 +216,7 @@ async function oneRun(
     printWarnings(invocation.io, [
       ...(session.broken === null
         ? []
-        : [['the inventory is broken', ...protectionSummary(session.inventory)].join('. ')]),
+        : [['the inventory is invalid', ...protectionSummary(session.inventory)].join('. ')]),
       ...pauseLines(result.state, now),
       ...rare.slice(0, 1),
       ...result.problems.map(problemText),
@@ -246,7 +246,8 @@ async function oneRun(
         // The run has changed the copies since, and its steps have already reported each proof.
         const done = result.outcomes.some((o) => o.container === d.container);
         const proofs = done ? [] : (copies.get(d.container) ?? []);
-        for (const line of [...explainDecision(d), ...explainCopies(proofs)]) printOut(invocation.io, line);
+        for (const line of [...explainDecision(d, args.dryRun), ...explainCopies(proofs)])
+          printOut(invocation.io, line);
       }
     }
     printOut(invocation.io, healthText(rows));
@@ -259,7 +260,7 @@ async function oneRun(
     });
     const why = told ? '' : `: ${result.state.containers[name]?.error?.reason ?? ''}`;
     printWarnings(invocation.io, [
-      `${name} is not protected${why}; when that is mended, \`proxwarden ack ${name}\``,
+      `${name} is not protected${why}; fix the cause, then run \`proxwarden ack ${name}\``,
     ]);
   }
   const run = {

@@ -1,4 +1,5 @@
 /** `proxwarden cleanup`: deletes retired copies after a confirmation. */
+import { copyName } from '../../decide/copies/names.ts';
 import { deleteSupersededCopies, planManualCleanup } from '../../act/original/cleanup.ts';
 import { terminalPrompter } from '../terminal/prompt.ts';
 import type { Invocation } from '../command.ts';
@@ -24,7 +25,7 @@ export async function runCleanup(args: CleanupArgs, invocation: Invocation): Pro
   try {
     const guest = requireGuest(session.inventory, args.name);
     if (args.yes !== undefined && args.yes !== guest.name)
-      throw new InputError(`--yes ${args.yes} is not its name, ${guest.name}`);
+      throw new InputError(`--yes ${args.yes} does not match the guest's name, ${guest.name}`);
     refuseBusy(session, guest);
     const plan = await planManualCleanup(session, guest);
     const rows = cleanupRows(plan, args.vmid ?? []);
@@ -44,17 +45,19 @@ export async function runCleanup(args: CleanupArgs, invocation: Invocation): Pro
     const stuck = plan.gates.find((g) => !g.ok);
     if (going.length === 0) {
       done([]);
-      if (rows.length === 0 && !args.json) printOut(io, `${guest.name}: there is nothing to delete`);
+      if (rows.length === 0 && !args.json) printOut(io, `${guest.name}: no old copies to delete`);
       if (rows.length === 0) return EXIT.ok;
       throw new BlockedError(
-        `nothing of ${guest.name} is deleted: ${stuck?.evidence ?? rows[0]?.why ?? ''}`,
+        `cannot delete any copy of ${guest.name}: ${stuck?.evidence ?? rows[0]?.why ?? ''}`,
         {
           hint: stuck?.flip ?? undefined,
         },
       );
     }
+    const names = going.map(({ old }) => copyName(old, guest.cluster)).join(', ');
     if (args.dryRun) {
       done([]);
+      if (!args.json) printOut(io, `would delete ${names}`);
       return EXIT.unhealthy;
     }
     await confirm(guest.name, args.yes, invocation);
@@ -63,9 +66,9 @@ export async function runCleanup(args: CleanupArgs, invocation: Invocation): Pro
     done(removed);
     if (failures.length > 0)
       throw new FailedError(
-        `${failures.length} of ${going.length} copies of ${guest.name} were not deleted: ${failures.join('; ')}`,
+        `${failures.length} of ${going.length} copies of ${guest.name} could not be deleted: ${failures.join('; ')}`,
       );
-    if (!args.json) printOut(io, `deleted: ${removed.join(', ')}`);
+    if (!args.json) printOut(io, `deleted ${names}`);
     return EXIT.ok;
   } finally {
     await session.close();
@@ -75,8 +78,8 @@ export async function runCleanup(args: CleanupArgs, invocation: Invocation): Pro
 async function confirm(name: string, yes: string | undefined, { signal }: Invocation): Promise<void> {
   if (yes !== undefined) return;
   if (!process.stdin.isTTY || !process.stderr.isTTY)
-    throw new InputError(`nothing is deleted until you confirm it: add --yes ${name}`);
+    throw new InputError(`deleting copies requires confirmation; add --yes ${name}`);
   const asker = terminalPrompter(process.stdin, process.stderr, signal);
-  const typed = await asker.ask(`This can't be taken back. Type the guest's name to delete them:`);
-  if (typed !== name) throw new InputError(`that is not ${name}: nothing is deleted`);
+  const typed = await asker.ask(`This cannot be undone. Enter the guest's name to delete these copies:`);
+  if (typed !== name) throw new InputError(`the name does not match ${name}; nothing was deleted`);
 }

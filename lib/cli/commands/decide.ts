@@ -2,8 +2,8 @@
 import { busyGuests } from '../../act/operation/running.ts';
 import { viewProblems } from '../../decide/view-problems.ts';
 import type { Invocation } from '../command.ts';
-import { planLine } from '../move/move.ts';
-import { printOut, printWarnings } from '../terminal/print.ts';
+import { isActionable, planLine } from '../move/move.ts';
+import { printDryRun, printOut, printWarnings } from '../terminal/print.ts';
 import { stateDir, type CommonArgs } from '../directories.ts';
 import { selectGuests, openInventory } from '../session.ts';
 import { copyProofs } from '../../decide/copy-proofs.ts';
@@ -16,10 +16,10 @@ import { openOperations } from '../../state/operations.ts';
 import { savePlan } from '../../state/plans.ts';
 import { openState } from '../../state/store.ts';
 import { pauseLines } from '../../tell/views/brakes.ts';
-import { explainCopies, explainDecision } from '../../tell/progress/format.ts';
+import { decisionText, explainCopies, explainDecision } from '../../tell/progress/format.ts';
 import { toJson } from '../../tell/formats/json.ts';
 
-const UNCOUNTED = 'no failure has been counted yet. Run `proxwarden check --count` to count failures';
+const UNCOUNTED = 'no failures have been counted yet; run `proxwarden check --count` to count them';
 
 interface DecideArgs extends CommonArgs {
   readonly names: readonly string[];
@@ -41,7 +41,7 @@ export async function runDecide(args: DecideArgs, invocation: Invocation): Promi
     .operations.find(({ action, endedAt }) => action !== null && (endedAt ?? 0) > observation.at);
   if (since !== undefined)
     throw new InconclusiveError(
-      `since the last look something was done for ${since.container} (${since.id})`,
+      `the last poll is outdated because operation ${since.id} of ${since.container} has ended since`,
       { hint: RUN_CHECK_HINT },
     );
   const { busy, pendingCopies } = busyGuests({ operations, inventory });
@@ -59,15 +59,16 @@ export async function runDecide(args: DecideArgs, invocation: Invocation): Promi
   if (args.json)
     io.out(toJson({ plan: acts ? plan.id : null, expiresAt: acts ? plan.expiresAt : null, decisions }));
   else {
+    printDryRun(io);
     const copies = copyProofs({ inventory, observation, state: state.read(), now: observation.at });
     for (const decision of decisions) {
-      const lines = explainDecision(decision);
-      for (const line of args.explain
-        ? [...lines, ...explainCopies(copies.get(decision.container) ?? [])]
-        : lines.slice(0, 1))
-        printOut(io, line);
+      const lines = args.explain
+        ? [...explainDecision(decision, true), ...explainCopies(copies.get(decision.container) ?? [])]
+        : [decisionText(decision, true)];
+      for (const line of lines) printOut(io, line);
     }
-    if (acts) printOut(io, planLine(plan, 'NAME'));
+    const names = decisions.filter(isActionable).map(({ container }) => container);
+    if (acts) printOut(io, planLine(plan, names.join(' ')));
   }
   const unseen = viewProblems({ inventory, observation, state: state.read() });
   const isUncounted = decisions.some(

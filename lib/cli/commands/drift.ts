@@ -14,6 +14,7 @@ import type { Inventory } from '../../model/inventory/inventory.ts';
 import { freshObservation } from '../../state/observation.ts';
 import { openOperations } from '../../state/operations.ts';
 import { openState } from '../../state/store.ts';
+import { copyKeyName } from '../../tell/formats/copy-key.ts';
 import { toJson } from '../../tell/formats/json.ts';
 
 interface DriftArgs extends CommonArgs {
@@ -32,13 +33,20 @@ export async function runDrift(args: DriftArgs, invocation: Invocation): Promise
   const observation = freshObservation(store.local, inventory, runtime.clock.now());
   // A guest with a running operation is not at its final location yet.
   const { busy } = busyGuests({ operations, inventory });
-  const moved = displacedGuests(assess(inventory, observation, store.read()), observation)
+  const assessments = assess(inventory, observation, store.read());
+  const moved = displacedGuests(assessments, observation)
     .filter(({ container }) => !busy.has(container) && (only?.has(container) ?? true))
     .map((guest) => ({ ...guest, written: args.write && write(inventory, guest) }));
   if (args.json) io.out(toJson(moved));
   else {
-    for (const move of moved) printOut(io, sentence(inventory, move));
-    if (moved.length === 0) printOut(io, 'every guest that is seen is at home');
+    for (const move of moved) {
+      const copy = assessments.find(({ guest }) => guest.name === move.container)?.copies.current;
+      printOut(
+        io,
+        sentence(inventory, { ...move, current: copyKeyName(move.current, copy ?? {}) ?? move.current }),
+      );
+    }
+    if (moved.length === 0) printOut(io, 'no drift: all visible guests are on their home nodes');
   }
   return moved.length === 0 ? EXIT.ok : EXIT.unhealthy;
 }
@@ -52,7 +60,7 @@ function write(inventory: Inventory, { container, at }: DisplacedGuest): boolean
   if (entry === undefined || entry.cluster !== at.cluster) return false;
   const text = withHomeNode(readFileSync(entry.file, 'utf8'), container, at.node);
   if (text === null) return false;
-  writeOutputFile(entry.file, text, 'nothing in it was changed; run it as the user that owns the inventory');
+  writeOutputFile(entry.file, text, 'the file is unchanged; run the command as the owner of the inventory');
   return true;
 }
 
@@ -60,12 +68,13 @@ function sentence(
   inventory: Inventory,
   { container, current, home, at, written }: DisplacedGuest & { readonly written: boolean },
 ): string {
-  const belongs = home === null ? 'nothing says where it belongs' : `its home is ${home.node}`;
+  const belongs = home === null ? 'its home node is unknown' : `its home node is ${home.node}`;
   const { file = '', cluster } = inventory.guests[container] ?? {};
+  const failback = home === null ? null : `run \`proxwarden failback ${container}\` to move it back`;
   const next = written
-    ? `home: ${at.node} is written into ${file}`
+    ? `wrote \`home: ${at.node}\` to ${file}`
     : at.cluster === cluster
-      ? `take it there with \`proxwarden failback ${container}\`, or write \`home: ${at.node}\` into ${file}`
-      : `take it there with \`proxwarden failback ${container}\`; only an entry of its own in ${at.cluster} could say that it belongs there`;
-  return `${container} runs as ${current}, and ${belongs}: ${next}`;
+      ? `${failback === null ? '' : `${failback}, or `}set \`home: ${at.node}\` in ${file} to keep it on ${at.node}`
+      : `${failback === null ? '' : `${failback}, or `}give it an inventory entry in cluster ${at.cluster} to keep it there`;
+  return `${container} runs as ${current}, but ${belongs}; ${next}`;
 }

@@ -24,7 +24,7 @@ export async function runFailback(args: FailbackArgs, invocation: Invocation): P
   try {
     const guests = [...new Set(args.names)].map((name) => requireGuest(session.inventory, name));
     const [guest, second] = guests;
-    if (guest === undefined) throw new UsageError('something is missing: proxwarden failback NAME');
+    if (guest === undefined) throw new UsageError('missing argument; usage: proxwarden failback NAME');
     if (second !== undefined) return await several(session, guests, args);
     refuseBusy(session, guest);
     const { decision, home, current } = await decideFailback(session, guest);
@@ -34,7 +34,7 @@ export async function runFailback(args: FailbackArgs, invocation: Invocation): P
       invocation.io,
       args.json
         ? toJson({ container: guest.name, home: home.node, current, moved: false })
-        : `${guest.name} is at home: ${current}`,
+        : `${guest.name} is already on its home node ${home.node}`,
     );
     return EXIT.ok;
   } finally {
@@ -49,7 +49,7 @@ async function several(
 ): Promise<ExitCode> {
   const { atHome, decisions } = await decideFailbacks(session, guests);
   const { io } = session.invocation;
-  if (atHome.length > 0 && !args.json) printOut(io, `at home already: ${listed(atHome)}`);
+  if (atHome.length > 0 && !args.json) printOut(io, `already on the home node: ${listed(atHome)}`);
   if (decisions.length > 0) return moveSeveral(session, { decisions }, args);
   await session.reporter.end();
   if (args.json) io.out(toJson({ operations: [], left: [] }));

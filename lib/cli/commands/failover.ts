@@ -43,12 +43,14 @@ export async function runFailover(args: FailoverArgs, invocation: Invocation): P
   const names = [...new Set(args.names)];
   const [name, second] = names;
   if (name === undefined && args.node === undefined)
-    throw new UsageError('something is missing: proxwarden failover NAME, or --node NODE');
+    throw new UsageError('missing argument; usage: proxwarden failover NAME, or --node NODE');
   if (name !== undefined && args.node !== undefined)
-    throw new InputError('--node NODE stands for all that is down there: leave the names out');
+    throw new InputError(
+      '--node selects all guests that are down on that node, so it cannot be combined with guest names',
+    );
   const singleGuestFlag = FOR_ONE.find((flag) => args[flag] !== undefined);
   if (second !== undefined && singleGuestFlag !== undefined)
-    throw new InputError(`--${singleGuestFlag} is for one guest, and you have named ${listed(names)}`);
+    throw new InputError(`--${singleGuestFlag} applies to a single guest, but you named ${listed(names)}`);
   if (args.confirmOff !== undefined && args.dryRun)
     throw new InputError('--confirm-off records a confirmation, so it cannot be combined with --dry-run');
   const session = await openSession(args, invocation, {
@@ -68,14 +70,14 @@ export async function runFailover(args: FailoverArgs, invocation: Invocation): P
       const op = session.operations.load(args.resume);
       if (op.container !== guest.name)
         throw new InputError(`${op.id} is an operation of ${op.container}, not of ${guest.name}`);
-      if (op.status !== 'running') throw new InputError(`${op.id} has ended: ${op.status}`);
+      if (op.status !== 'running') throw new InputError(`${op.id} has already ended (${op.status})`);
       await takeOverWhenFree(session, op);
       return await finishAndPrint(session, op, args.json);
     }
     refuseBusy(session, guest);
     if (args.plan !== undefined) {
       const [decision] = await decisionsFromPlan(session, args.plan, [guest], args);
-      if (decision === undefined) throw new Error('bug: a plan says nothing of its container');
+      if (decision === undefined) throw new Error('bug: the plan has no decision for its guest');
       return await moveGuest(session, { guest, decision }, args);
     }
     const request = requestOf(args, guest);
@@ -122,7 +124,7 @@ async function several(
     return moveSeveral(session, { decisions, plan }, { ...args, yes: args.yes || isAgreed });
   }
   await session.reporter.end();
-  const said = `nothing that could be moved is down on ${place ?? ''}`;
+  const said = `nothing to fail over: no protected guest is down on ${place ?? ''}`;
   printOut(session.invocation.io, args.json ? toJson({ operations: [], left: [] }) : said);
   return EXIT.ok;
 }
@@ -137,7 +139,7 @@ interface Wish {
 
 function requestOf(args: Wish, guest: ProtectedGuest): FailoverRequest {
   if (args.acceptDataLoss !== undefined && args.backup === undefined)
-    throw new InputError('--accept-data-loss goes with --backup VOLID');
+    throw new InputError('--accept-data-loss requires --backup VOLID');
   return {
     container: guest.name,
     mode: args.planned === true ? 'planned' : 'by-hand',

@@ -31,11 +31,12 @@ export async function runFence(args: FenceArgs, invocation: Invocation): Promise
   try {
     const { action, node } = args;
     if (action === 'status' || action === 'test') return await overview(session, action, node);
-    if (node === undefined) throw new InputError(`which node? \`fence ${action} NODE\``);
+    if (node === undefined)
+      throw new InputError(`missing node name; run \`proxwarden fence ${action} NODE\``);
     const place = resolveNode(session.inventory, node);
     if (action === 'confirm' && args.dryRun)
-      throw new InputError('confirm only writes your word down, so it takes no --dry-run', {
-        hint: `proxwarden fence status ${node}`,
+      throw new InputError('`fence confirm` only records your confirmation, so it has no --dry-run', {
+        hint: `to see the power state, run \`proxwarden fence status ${node}\``,
       });
     if (action === 'confirm') return await confirm(session, place, args);
     const wanted = { place, yes: args.yes, driver: args.with, dryRun: args.dryRun, force: args.force };
@@ -90,7 +91,7 @@ function print({ io }: Invocation, action: 'status' | 'test', rows: readonly Fen
       `${r.cluster}/${r.node}`,
       r.driver,
       r.power,
-      ...(test ? [r.problem === null ? 'ok' : 'FAILS'] : []),
+      ...(test ? [r.problem === null ? 'ok' : 'FAILED'] : []),
       test && r.problem !== null ? `${r.detail}: ${r.problem}` : r.detail,
     ]),
     io.columns,

@@ -20,7 +20,7 @@ interface HistoryArgs extends CommonArgs {
 export function runHistory(args: HistoryArgs, invocation: Invocation): Promise<ExitCode> {
   const { runtime, io } = invocation;
   if (!Number.isInteger(args.limit) || args.limit < 1)
-    throw new InputError('--limit must be a whole number from 1 on');
+    throw new InputError('--limit must be a positive integer');
   const { dir } = openState(stateDir(args, invocation), { clock: runtime.clock });
   const operations = openOperations(dir, { clock: runtime.clock });
   const tests = (['drills', 'rehearsals', 'standbys'] as const).map((folder) =>
@@ -40,7 +40,7 @@ export function runHistory(args: HistoryArgs, invocation: Invocation): Promise<E
     .filter((row) => args.cluster === undefined || row.cluster === args.cluster)
     .slice(0, args.limit);
   if (args.json) io.out(toJson(rows));
-  else if (rows.length === 0) printOut(io, 'nothing has been done yet');
+  else if (rows.length === 0) printOut(io, 'no operations recorded');
   else io.out(historyTable(rows, io.columns));
   const problems = found.flatMap((journals) => journals.problems).map((problem) => problem.message);
   printWarnings(io, problems);

@@ -67,7 +67,7 @@ type Work = Awaited<ReturnType<typeof open>>;
 function keysOf({ inventory, store }: Work, names: readonly string[], node: string | undefined): string[] {
   const keys = names.map((name) => requireGuest(inventory, name).name);
   if (node !== undefined) keys.push(resolveNodeKey(inventory, store.read(), node));
-  if (keys.length === 0) throw new InputError('what? name guests, or --node NODE');
+  if (keys.length === 0) throw new InputError('specify guest names or --node NODE');
   return keys;
 }
 
@@ -79,8 +79,8 @@ async function begin(
   const { store, now, io, clock, person } = work;
   const until = parseEndTime(args, now);
   if (until === null)
-    throw new InputError('a maintenance has an end: --for 2h, or --until 06:00', {
-      hint: 'to leave a guest alone for good, write mode: observe in the inventory',
+    throw new InputError('maintenance requires an end time, such as --for 2h or --until 06:00', {
+      hint: 'to exclude a guest from failover permanently, set mode: observe in the inventory',
     });
   const before = store.read();
   for (const key of keys) refuseOffline(before, key, now);
@@ -124,8 +124,8 @@ function refuseOffline(state: State, key: string, now: number): void {
   const silent = key.includes('/') ? offlineForMs(state, key, now) : null;
   if (silent === null || state.maintenance[key] !== undefined) return;
   throw new BlockedError(
-    `node ${key} is offline (last seen online ${silent === now ? 'never' : formatAgo(now - silent, now)}): what is on it would stay down unprotected`,
-    { hint: 'to leave them alone all the same, name them: `proxwarden maintenance NAME… --for 2h`' },
+    `node ${key} is offline (last seen online ${silent === now ? 'never' : formatAgo(now - silent, now)}), so maintenance would keep its guests down without a failover`,
+    { hint: 'if you want that, name the guests: `proxwarden maintenance NAME… --for 2h`' },
   );
 }
 
@@ -144,24 +144,21 @@ async function end({ store, now, io, args, person }: Work, keys: readonly string
       at: now,
       kind: 'brake',
       container: key.includes('/') ? null : key,
-      text: `${person} ends its maintenance`,
+      text: `maintenance ended by ${person}`,
     })),
     (why) => printWarnings(io, [why]),
   );
   if (args.json) io.out(toJson({ ended }));
   else
     for (const key of keys)
-      printOut(
-        io,
-        ended.includes(key) ? `${key}: its maintenance has ended` : `${key} was not in maintenance`,
-      );
+      printOut(io, ended.includes(key) ? `${key}: maintenance ended` : `${key} was not in maintenance`);
   return EXIT.ok;
 }
 
 function list({ store, now, io, args }: Work) {
   const rows = maintenanceRows(store.read(), lastObservation(store.local, now));
   if (args.json) io.out(toJson(rows));
-  else if (rows.length === 0) printOut(io, 'nothing is in maintenance');
+  else if (rows.length === 0) printOut(io, 'no guest or node is in maintenance');
   else io.out(maintenanceTable(rows, now, io.columns));
   return EXIT.ok;
 }

@@ -38,7 +38,8 @@ export async function runNotify(args: NotifyArgs, invocation: Invocation): Promi
       }),
     );
     if (args.json) io.out(toJson(results));
-    else for (const { target, failure } of results) printOut(io, failure ?? `${target} was told`);
+    else
+      for (const { target, failure } of results) printOut(io, failure ?? `${target}: test notification sent`);
     return results.every(({ failure }) => failure === null) ? EXIT.ok : EXIT.failed;
   }
 
@@ -50,7 +51,7 @@ export async function runNotify(args: NotifyArgs, invocation: Invocation): Promi
       .filter((entry) => targets.some((target) => target.name === entry.target));
     const now = clock.now();
     if (args.json) io.out(toJson(waiting));
-    else if (waiting.length === 0) printOut(io, 'nothing waits to be told');
+    else if (waiting.length === 0) printOut(io, 'no notifications are queued');
     else
       io.out(
         table(
@@ -71,12 +72,12 @@ export async function runNotify(args: NotifyArgs, invocation: Invocation): Promi
 
 function chosen(targets: readonly NotifyTarget[], names: readonly string[]): readonly NotifyTarget[] {
   if (targets.length === 0)
-    throw new InputError('the inventory names nobody to be told', {
-      hint: 'add notify: { to: [ … ] } to one of its files; inventory/README.md shows how',
+    throw new InputError('the inventory has no notification targets', {
+      hint: 'add notify: { to: [ … ] } to an inventory file; see docs/notifications.md',
     });
   const known = targets.map((target) => target.name);
   for (const name of names)
     if (!known.includes(name))
-      throw new InputError(`there is no target ${name} in notify.to (${known.join(', ')})`);
+      throw new InputError(`unknown notification target ${name} (notify.to has ${known.join(', ')})`);
   return names.length === 0 ? targets : targets.filter((target) => names.includes(target.name));
 }

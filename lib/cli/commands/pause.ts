@@ -52,9 +52,9 @@ export async function runPause(args: PauseArgs, invocation: Invocation): Promise
   else for (const line of [text, ...inHand.map(runningOperationLine)]) printOut(io, line);
   if (state.lastRunAt === null)
     printWarnings(io, [
-      `no run has used the state folder ${dir} yet: is it the one of your cron job (--state)?`,
+      `no run has used the state directory ${dir} yet; check that your timer or cron job uses the same one (--state)`,
     ]);
-  const over = beginWait('what is in hand to end');
+  const over = beginWait('running operations to finish');
   while (args.wait && describeRunningOperations(operations.running()).length > 0)
     await runtime.clock.sleep(POLL_MS, signal);
   over();

@@ -51,8 +51,12 @@ export async function runReconcile(
       printOut(
         invocation.io,
         found.length === 0
-          ? `nothing is out of place${unseen.length > 0 ? ' in what could be seen' : ''}`
-          : found.map((f) => oneLine(`${f.container}: ${f.text}`)).join('\n'),
+          ? `nothing to reconcile${unseen.length > 0 ? ' on the nodes that could be read' : ''}`
+          : found
+              .map((f) =>
+                oneLine(`${f.container}: ${args.dryRun && f.act !== null ? 'would fix: ' : ''}${f.text}`),
+              )
+              .join('\n'),
       );
       if (old !== null)
         printOut(invocation.io, diskLines(old.disks, old.problems, runtime.clock.now()).join('\n'));

@@ -22,7 +22,7 @@ export async function runStatus(args: StatusArgs, invocation: Invocation): Promi
   if (args.watch) {
     if (!io.tty || args.json || !process.stdin.isTTY)
       throw new InputError('--watch needs a terminal', {
-        hint: 'for a program: `proxwarden status --json`',
+        hint: 'in scripts, use `proxwarden status --json`',
       });
     const { watchStatus } = await import('../terminal/watch.ts');
     await watchStatus(async () => {
@@ -36,7 +36,9 @@ export async function runStatus(args: StatusArgs, invocation: Invocation): Promi
     // A program that reads JSON must get only the error.
     if (args.json) throw broken;
     printFailure(io, toCommandFailure(broken));
-    printWarnings(io, ['what follows is by the last valid inventory, by which ProxWarden goes on']);
+    printWarnings(io, [
+      'this status is based on the last valid inventory, which ProxWarden continues to use',
+    ]);
   }
   if (args.json) {
     io.out(toJson(found));

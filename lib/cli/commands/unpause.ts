@@ -21,7 +21,7 @@ export async function runUnpause(args: CommonArgs, invocation: Invocation): Prom
     ended = s.paused;
     if (s.paused !== null) endPause(s);
   });
-  const text = ended === null ? 'nothing was paused' : endText(ended, operatorName(runtime.env), now);
+  const text = ended === null ? 'ProxWarden is not paused' : endText(ended, operatorName(runtime.env), now);
   if (ended !== null)
     recordEvents(store.local, [{ at: now, kind: 'brake', container: null, text }], (why) =>
       printWarnings(io, [why]),
@@ -32,6 +32,6 @@ export async function runUnpause(args: CommonArgs, invocation: Invocation): Prom
 }
 
 function endText({ by, since, reason }: Suspension, who: string, now: number): string {
-  const what = `the pause by ${by} of ${formatAgo(since, now)}`;
-  return `${what}${reason === '' ? '' : ` (${reason})`} was ended by ${who}: failures are counted from zero`;
+  const why = reason === '' ? '' : `: ${reason}`;
+  return `unpaused by ${who} (paused by ${by} ${formatAgo(since, now)}${why}); failure counts restart from zero`;
 }

@@ -28,8 +28,7 @@ export async function runValidate(args: ValidateArgs, invocation: Invocation): P
     invocation.io.out(JSON.stringify(inventoryJsonSchema(), null, 2));
     return EXIT.ok;
   }
-  if (args.markdown && args.against === undefined)
-    throw new InputError('--markdown says what a change means, so it needs --against');
+  if (args.markdown && args.against === undefined) throw new InputError('--markdown requires --against');
   const { env } = invocation.runtime;
   const inventory = loadInventory(inventoryDir(args, invocation), { env });
   if (args.against !== undefined) {
@@ -72,7 +71,7 @@ export async function runValidate(args: ValidateArgs, invocation: Invocation): P
     printWarnings(invocation.io, warnings);
     printOut(
       invocation.io,
-      `${counted(inventory.files.length, 'file')}, ${counted(Object.keys(inventory.clusters).length, 'cluster')}, ${counted(guests.length, 'guest')}: ${protectedOnes.length} protected, ${auto} of them automatically`,
+      `${counted(inventory.files.length, 'file')}, ${counted(Object.keys(inventory.clusters).length, 'cluster')}, ${counted(guests.length, 'guest')}: ${protectedOnes.length} protected, ${auto} with automatic failover`,
     );
     const unasked = protectedOnes.filter(hasOnlyStatusCheck).map(({ name }) => name);
     if (unasked.length > 0) printOut(invocation.io, `${listed(unasked)}: ${STATUS_ONLY_TEXT} (runs: true)`);
@@ -90,9 +89,7 @@ function ofVms(guests: readonly ProtectedGuest[], state: string): string[] {
     .filter(({ name, checks }) => known.includes(name) || checks.some(({ kind }) => kind === 'agent'))
     .filter(({ mode }) => mode === 'protect')
     .flatMap((guest) =>
-      vmLimitations(guest.failover).map(
-        ({ what, fix }) => `${guest.name} is a virtual machine: ${what} → ${fix}`,
-      ),
+      vmLimitations(guest.failover).map(({ what, fix }) => `${guest.name} is a VM: ${what} → ${fix}`),
     );
 }
 

@@ -39,7 +39,7 @@ export async function decideWithConfirmation(
     const waiting = decisions.filter((decision) => nodesAwaitingConfirmation(decision).includes(place));
     if (place !== args.confirmOff) {
       if (asker === null) {
-        note(`if ${node} is powered off, confirm that at a terminal, or with \`--confirm-off ${place}\``);
+        note(`if ${node} is powered off, confirm it on a terminal or with \`--confirm-off ${place}\``);
         continue;
       }
       io.err(wrapLines(confirmationPrompt(node, waiting), io.columns));

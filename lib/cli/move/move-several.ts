@@ -16,9 +16,8 @@ import type { Operation } from '../../model/operation.ts';
 import { decisionLine } from '../../tell/progress/format.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { nextSteps, reasonsOf } from '../../tell/progress/group-messages.ts';
-import { guestNoun } from '../../model/cluster/guest-kind.ts';
 import { counted, listed } from '../../util/text.ts';
-import { confirmAtTerminal, planLine, type MoveArgs } from './move.ts';
+import { confirmAtTerminal, isActionable, planLine, type MoveArgs } from './move.ts';
 import { printOut, printOutcome } from '../terminal/print.ts';
 import type { Session } from '../session.ts';
 import { blockingGate } from '../../decide/gate.ts';
@@ -48,7 +47,7 @@ export async function moveSeveral(
   const { dryRun, json } = args;
   const moving = decisions.filter(isActionable);
   const left = decisions.filter((decision) => !isActionable(decision)).map(skippedGuest);
-  const lines = decisions.map(decisionLine);
+  const lines = decisions.map((decision) => decisionLine(decision, dryRun));
   const saved = plan === null ? {} : { plan: plan.id, expiresAt: plan.expiresAt };
   if (json && (dryRun || moving.length === 0)) io.out(toJson({ decisions, ...saved }));
   else if (dryRun) {
@@ -57,7 +56,7 @@ export async function moveSeveral(
   }
   if (moving.length === 0) throw new BlockedError(...notMovedMessage(left, dryRun));
   if (dryRun) return left.length === 0 ? EXIT.unhealthy : EXIT.blocked;
-  const question = `${counted(moving.length, guestNoun(moving.flatMap(({ current }) => current ?? [])))} will be moved:\n${lines.map((line) => `  ${line}`).join('\n')}`;
+  const question = `${counted(moving.length, 'guest')} will be moved:\n${lines.map((line) => `  ${line}`).join('\n')}`;
   if (!(await confirmAtTerminal(question, args, invocation)))
     for (const text of lines) reporter.report({ kind: 'note', level: 'info', container: null, text });
   const ended: MoveResult[] = [];
@@ -71,15 +70,11 @@ export async function moveSeveral(
   const unfinished = ended.filter(({ status }) => status !== 'done');
   const notStarted = moving
     .filter(({ container }) => !ended.some((moveResult) => moveResult.container === container))
-    .map(({ container }) => ({ container, text: 'another run is at it, or its turn has not come' }));
+    .map(({ container }) => ({ container, text: 'still queued, or being handled by another run' }));
   const all = [...left, ...notStarted, ...unfinished.map(({ container, text }) => ({ container, text }))];
   if (all.length === 0) return EXIT.ok;
   const failed = unfinished.some(({ status }) => status !== 'cancelled');
   throw new (failed ? FailedError : BlockedError)(...notMovedMessage(all, false));
-}
-
-function isActionable({ kind }: Decision): boolean {
-  return kind === 'failover' || kind === 'start' || kind === 'restart';
 }
 
 /** Rejects with errors that end the whole command. */
@@ -110,9 +105,6 @@ function notMovedMessage(left: readonly SkippedGuest[], dryRun: boolean): [strin
   const names = left.map(({ container }) => container);
   const all = left.map((guest) => ({ ...guest, title: '' }));
   const hint = nextSteps(all).join('; ');
-  const verb = dryRun ? 'would not be' : names.length === 1 ? 'is not' : 'are not';
-  return [
-    `${listed(names)} ${verb} failed over: ${reasonsOf({ all }).join('; ')}`,
-    hint === '' ? {} : { hint },
-  ];
+  const verb = dryRun ? 'would not be' : names.length === 1 ? 'was not' : 'were not';
+  return [`${listed(names)} ${verb} moved: ${reasonsOf({ all }).join('; ')}`, hint === '' ? {} : { hint }];
 }

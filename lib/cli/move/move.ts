@@ -13,7 +13,7 @@ import { explainDecision } from '../../tell/progress/format.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { printOut, printOutcome } from '../terminal/print.ts';
 import type { Session } from '../session.ts';
-import { blockingGate } from '../../decide/gate.ts';
+import { blockingGate, isFailback } from '../../decide/gate.ts';
 
 export interface MoveArgs {
   readonly dryRun: boolean;
@@ -31,7 +31,7 @@ async function confirmIfRunning(
 ): Promise<void> {
   if (action?.sourceAlive === true)
     await confirmAtTerminal(
-      `${container} is alive. It will be down while this is done:\n  ${why}`,
+      `${container} is on an online node. It will be down while ProxWarden does the following:\n  ${why}`,
       args,
       invocation,
     );
@@ -45,8 +45,8 @@ export async function confirmAtTerminal(
 ): Promise<boolean> {
   if (json || yes || plan !== undefined || !io.tty || !process.stdin.isTTY) return false;
   const asker = terminalPrompter(process.stdin, process.stderr, signal);
-  if (!(await asker.confirm(`${wrapLines(what, io.columns)}\nGo on?`)))
-    throw new InputError('nothing was done', { hint: '--dry-run shows every gate' });
+  if (!(await asker.confirm(`${wrapLines(what, io.columns)}\nContinue?`)))
+    throw new InputError('nothing was done', { hint: 'add --dry-run to see the plan and its preconditions' });
   return true;
 }
 
@@ -67,7 +67,7 @@ export async function moveGuest(
 ): Promise<ExitCode> {
   const { invocation, reporter } = session;
   const { dryRun, json } = args;
-  const text = explainDecision(decision).join('\n');
+  const text = explainDecision(decision, dryRun).join('\n');
   if (dryRun || (json && decision.kind === 'blocked')) {
     if (json) {
       const planned = plan === null ? {} : { plan: plan.id, expiresAt: plan.expiresAt };
@@ -79,7 +79,7 @@ export async function moveGuest(
   }
   if (decision.kind === 'blocked')
     throw new BlockedError(
-      `${guest.name} ${dryRun ? 'would not be' : 'is not'} failed over: ${decision.why}`,
+      `${guest.name} ${dryRun ? 'would not be' : 'was not'} failed ${isFailback(decision) ? 'back' : 'over'}: ${decision.why}`,
       {
         hint: blockingGate(decision.gates)?.flip ?? undefined,
       },
@@ -104,7 +104,12 @@ function resultText(op: Operation, outcome: OperationOutcome, json: boolean): st
   return json ? toJson({ operation: op.id, ...outcome }) : outcome.text;
 }
 
+/** Whether the decision starts an operation. */
+export function isActionable({ kind }: Decision): boolean {
+  return kind === 'failover' || kind === 'start' || kind === 'restart';
+}
+
 /** The command that executes a plan. */
 export function planLine({ id }: Plan, name: string): string {
-  return `plan ${id}, holds for 30 min: \`proxwarden failover ${name} --plan ${id}\``;
+  return `to execute this plan within 30 min, run \`proxwarden failover ${name} --plan ${id}\``;
 }

@@ -39,15 +39,15 @@ export async function decisionsFromPlan(
   const replanOptions = { hint: replanHint(plan) };
   if (flags.planned === true && !isPlannedMove(plan))
     throw new InputError(`plan ${id} is not a planned move and may lose data; nothing was done`, {
-      hint: `proxwarden failover ${guests.map(({ name }) => name).join(' ')} --planned --dry-run`,
+      hint: `to plan a move without data loss, run \`proxwarden failover ${guests.map(({ name }) => name).join(' ')} --planned --dry-run\``,
     });
   if (plan.inventory !== inventory.digest)
-    throw new BlockedError(`plan ${id} was made from another inventory`, replanOptions);
+    throw new BlockedError(`plan ${id} is stale because the inventory has changed`, replanOptions);
   const planned = guests.map(({ name }) => {
     const found = plan.decisions.find((d) => d.container === name);
-    if (found === undefined) throw new InputError(`plan ${id} does not speak of ${name}`);
+    if (found === undefined) throw new InputError(`plan ${id} does not include ${name}`);
     if (found.kind !== 'failover' && found.kind !== 'start' && found.kind !== 'restart')
-      throw new BlockedError(`plan ${id} does nothing with ${name}: ${found.why}`);
+      throw new BlockedError(`plan ${id} has no action for ${name}: ${found.why}`);
     return found;
   });
   const fresh = await decideAgain(session, plan);
@@ -55,7 +55,7 @@ export async function decisionsFromPlan(
     const now = fresh.find((d) => d.container === before.container);
     if (now === undefined || !isSameAction(now, before))
       throw new BlockedError(
-        `plan ${id} is stale: things have changed (${now === undefined ? `${before.container} is gone` : decisionText(now)})`,
+        `plan ${id} is stale because the situation has changed (${now === undefined ? `${before.container} is no longer monitored` : decisionText(now, true)})`,
         replanOptions,
       );
     return now;
@@ -82,7 +82,7 @@ function replanHint({ request, requests = request === undefined ? [] : [request]
   const names = requests.map(({ container }) => container).join(' ');
   return names === ''
     ? 'run `proxwarden check` and `proxwarden decide` again'
-    : `run \`failover ${names} --dry-run\` again, with the same flags`;
+    : `run \`proxwarden failover ${names} --dry-run\` again, with the same flags`;
 }
 
 /** The automatic decisions that are due now, based on a fresh poll. */

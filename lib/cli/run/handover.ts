@@ -29,7 +29,7 @@ export async function handOver(
       await invocation.runtime.detach(argv, { [HANDOVER_VARIABLE]: '1' });
     } catch (error) {
       problems.push(
-        `${id} (${container}) could not be handed over to a process of its own: ${messageOf(error)}; the next run goes on with it`,
+        `cannot start a background process for ${id} (${container}): ${messageOf(error)}; the next run resumes the operation`,
       );
     }
   }

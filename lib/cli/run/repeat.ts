@@ -25,7 +25,7 @@ export function parseSchedule(flags: {
 }): RepeatSchedule | null {
   if (flags.for === undefined && flags.every === undefined) return null;
   if (flags.for === undefined || flags.every === undefined)
-    throw new InputError('--every needs --for: --for 55s --every 10s');
+    throw new InputError('--for and --every must be used together, as in --for 55s --every 10s');
   const schedule = {
     forMs: parseDurationFlag('--for', flags.for),
     everyMs: parseDurationFlag('--every', flags.every),
@@ -34,7 +34,9 @@ export function parseSchedule(flags: {
   if (schedule.everyMs > schedule.forMs)
     throw new InputError(`--every ${flags.every} is longer than --for ${flags.for}`);
   if (schedule.forMs > MAX_DURATION_MS)
-    throw new InputError(`--for ${flags.for} is longer than an hour; let cron or a timer call it again`);
+    throw new InputError(
+      `--for ${flags.for} is longer than an hour; use cron or a timer to repeat the command`,
+    );
   return schedule;
 }
 

@@ -1,10 +1,10 @@
 /** Colors words that indicate problems, on terminals only. Other escape sequences have already been removed. */
 
 const RED =
-  /\b(?:FAILS?|FAILED|unhealthy|blocked|error|HANDS OFF)\b|(?<= {2})offline(?= {2})|(?<=^|\n)proxwarden:/g;
-const YELLOW = /\b(?:WARN|inconclusive|unknown)\b|\bwarning:|(?<=^|\n)weaker: .*|\bLOOK:/g;
+  /\b(?:FAILS?|FAILED|unhealthy|blocked|error|ERROR STATE|requires? action|[Aa]ction required|split-brain)\b|(?<= {2})offline(?= {2})|(?<=^|\n)proxwarden:/g;
+const YELLOW = /\b(?:WARN|inconclusive|unknown)\b|\bwarning:|(?<=^|\n)weaker: .*|\bREVIEW:|^Dry run:/g;
 
-/** Whether a terminal accepts colours (https://no-color.org). */
+/** Whether a terminal accepts colors (https://no-color.org). */
 export function supportsColor(
   { isTTY }: { readonly isTTY?: boolean },
   env: Readonly<Record<string, string | undefined>>,

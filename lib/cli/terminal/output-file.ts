@@ -4,10 +4,10 @@ import { errnoOf } from '../../state/durable.ts';
 import { rewriteFile } from '../../util/write-file.ts';
 
 const REASONS: Readonly<Record<string, string>> = {
-  ENOENT: 'its folder is not there',
-  ENOTDIR: 'its folder is no folder',
-  EISDIR: 'it is a folder',
-  ENOTAFILE: 'it is no file',
+  ENOENT: 'no such directory',
+  ENOTDIR: 'part of the path is not a directory',
+  EISDIR: 'is a directory',
+  ENOTAFILE: 'not a regular file',
   EACCES: 'permission denied',
   EPERM: 'operation not permitted',
   EROFS: 'read-only file system',

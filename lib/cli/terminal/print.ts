@@ -22,6 +22,11 @@ export function printOutcome(io: Io, text: string): void {
   if (!io.tty || io.json === true) io.out(text);
 }
 
+/** Announces a dry run on stderr, so that its result can still be redirected to a file. */
+export function printDryRun(io: Io): void {
+  if (io.json !== true) printErr(io, 'Dry run: nothing is changed.');
+}
+
 /** Prints warnings about the whole run. In JSON they have the same form as those about a guest. */
 export function printWarnings(io: Io, texts: readonly string[]): void {
   for (const text of texts.map(oneLine))

@@ -16,7 +16,7 @@ export interface Prompter {
 
 /** Prompts for yes or no; Enter means `fallback`. For harmless or reversible actions. */
 export async function askYesNo(asker: Prompter, question: string, fallback: boolean): Promise<boolean> {
-  for (let text = question; ; text = 'Please type yes or no:') {
+  for (let text = question; ; text = 'Enter yes or no:') {
     const answer = (await asker.ask(text, fallback ? 'yes' : 'no')).toLowerCase();
     if (/^(?:y|yes)$/.test(answer)) return true;
     if (/^(?:n|no)$/.test(answer)) return false;
@@ -71,7 +71,7 @@ export function terminalPrompter(
     async confirm(text) {
       let answer = (await question(`${text} [yes/no]`, true)).toLowerCase();
       while (answer !== 'yes' && answer !== 'no')
-        answer = (await question('Please type yes or no:', true)).toLowerCase();
+        answer = (await question('Enter yes or no:', true)).toLowerCase();
       return answer === 'yes';
     },
   };

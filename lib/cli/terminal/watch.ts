@@ -93,7 +93,7 @@ export async function watchStatus(
 function failureScreen(error: ProxwardenError, { columns }: { readonly columns: number }): StatusScreen {
   const { message, hint } = toCommandFailure(error);
   const text = `proxwarden: ${message}${hint === undefined ? '' : `\n  → ${hint}`}`;
-  return { head: ['nothing can be shown now'], body: wrapLines(text, columns).split('\n') };
+  return { head: ['status unavailable'], body: wrapLines(text, columns).split('\n') };
 }
 
 /** The lines that fit on the screen: the head, the body from line `top` on, and the key help. Pure. */

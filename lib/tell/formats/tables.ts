@@ -1,7 +1,7 @@
 /** Formats text tables, with secrets redacted. */
 import { redact } from '../../util/redact.ts';
 import { oneLine } from '../../util/text.ts';
-import { wrapText } from './wrap.ts';
+import { wrapLines, wrapText } from './wrap.ts';
 
 const GAP = 2;
 /** Other columns are dropped until the last one is this wide. */
@@ -13,7 +13,7 @@ const BELOW = '    ';
 /**
  * Formats left-aligned columns, two spaces apart. If the table is wider than `width`, the `droppable` columns are
  * dropped in order, as far as needed. The last column is word-wrapped, or moved below its row if it does not fit.
- * Nothing else is ever truncated, because operators have to type the ids.
+ * A row that is still too wide is wrapped. Nothing is truncated, because operators have to type the ids.
  */
 export function table(
   header: readonly string[],
@@ -51,5 +51,5 @@ export function table(
       return index === 0 || tail === '' ? [start.join('')] : [start.join(''), ...broken];
     return [start.join('') + (broken[0] ?? '').trimStart(), ...broken.slice(1)];
   });
-  return lines.map((line) => line.trimEnd()).join('\n');
+  return wrapLines(lines.map((line) => line.trimEnd()).join('\n'), width, true);
 }

@@ -1,12 +1,12 @@
 /** Writes one line of text per event. Golden logs consist of these lines. */
-import type { Decision } from '../../model/decision.ts';
+import { PROOF_NAMES, type Decision } from '../../model/decision.ts';
 import type { Operation } from '../../model/operation.ts';
 import { stepLabel } from '../../model/step-names.ts';
 import type { CopyProof } from '../../decide/copy-proofs.ts';
 import { formatDuration } from '../../util/units.ts';
-import { oneLine } from '../../util/text.ts';
+import { failureCount, oneLine } from '../../util/text.ts';
 import type { Event } from '../../model/events.ts';
-import { blockingGate, stoppingGate } from '../../decide/gate.ts';
+import { blockingGate, isFailback, stoppingGate } from '../../decide/gate.ts';
 
 type Formatters = { readonly [K in Event['kind']]: (event: Extract<Event, { kind: K }>) => string | null };
 
@@ -17,13 +17,13 @@ const formatters: Formatters = {
     indented(
       `${e.level === 'warn' ? 'warning: ' : ''}${e.container === null ? '' : `${e.container}: `}${e.text}`,
     ),
-  counted: (e) => `${e.container}: unhealthy ${e.failures}/${e.threshold}: ${e.reason}`,
+  counted: (e) => `${e.container}: unhealthy (${failureCount(e.failures, e.threshold)}): ${e.reason}`,
   verdict: (e) => `${e.container}: ${e.from === null ? '' : `${e.from} → `}${e.to.kind} (${e.to.reason})`,
   availability: (e) =>
     e.down
       ? `${e.container} is down: ${e.reason}`
       : `${e.container} is up again${e.lastedMs === null ? '' : ` after ${formatDuration(e.lastedMs)}`}`,
-  decision: (e) => formatDecision(e.decision),
+  decision: (e) => formatDecision(e.decision, e.dryRun === true),
   // The preceding decision has already described the action.
   'operation-started': (e) => `${e.container}: ${e.operation} started${purposeOf(e)}`,
   'operation-resumed': (e) => `${e.container}: ${e.operation} resumed after ${stepLabel(e.after)}`,
@@ -76,35 +76,40 @@ export function bar(percent: number | null): string {
 }
 
 /** Explains a coming failover in full, and other decisions in one sentence. */
-function formatDecision(decision: Decision): string {
-  return decision.kind === 'failover' ? explainDecision(decision).join('\n') : decisionLine(decision);
+function formatDecision(decision: Decision, dryRun: boolean): string {
+  return decision.kind === 'failover'
+    ? explainDecision(decision, dryRun).join('\n')
+    : decisionLine(decision, dryRun);
 }
 
 /** A decision in one sentence, with the next step if there is one. */
-export function decisionLine(decision: Decision): string {
-  const text = decisionText(decision);
+export function decisionLine(decision: Decision, dryRun = false): string {
+  const text = decisionText(decision, dryRun);
   const out = blockingGate(decision.gates)?.flip;
   return oneLine(out === undefined || out === null ? text : `${text} → ${out}`);
 }
 
-/** The text of a decision: `web: blocked: …`, or `web: nothing to do: …`. */
-export function decisionText({ container, kind, why }: Decision): string {
-  return `${container}: ${kind === 'none' ? 'nothing to do' : kind}: ${why}`;
+/** The text of a decision: `web: blocked: …`, or in a dry run `web: failover: would fence pve1, …`. */
+export function decisionText(decision: Decision, dryRun = false): string {
+  const { container, kind, why } = decision;
+  if (kind === 'none') return `${container}: nothing to do: ${why}`;
+  if (kind === 'wait' || kind === 'blocked') return `${container}: ${kind}: ${why}`;
+  return `${container}: ${isFailback(decision) ? 'failback' : kind}: ${dryRun ? 'would ' : ''}${why}`;
 }
 
 /** The gates of a decision with their evidence, one line each, as `decide --explain` shows them. */
-export function explainDecision(decision: Decision): string[] {
+export function explainDecision(decision: Decision, dryRun = false): string[] {
   // The blocking gate's line below gives the reason.
   const stuck = stoppingGate(decision) !== undefined;
   const lines = [
-    stuck ? `${decision.container}: ${decision.kind}` : decisionText(decision),
-    `  verdict   ${decision.verdict.kind} (${decision.verdict.reason})`,
+    stuck ? `${decision.container}: ${decision.kind}` : decisionText(decision, dryRun),
+    `  health    ${decision.verdict.kind} (${decision.verdict.reason})`,
   ];
   for (const gate of decision.gates) {
     lines.push(`  ${gate.ok ? 'pass' : 'FAIL'}  ${gate.gate.padEnd(8)} ${gate.evidence}`);
-    if (gate.flip !== null) lines.push(`        to change that: ${gate.flip}`);
+    if (gate.flip !== null) lines.push(`        to fix: ${gate.flip}`);
   }
-  for (const { what, why } of decision.rejected) lines.push(`  not   ${what}: ${why}`);
+  for (const { what, why } of decision.rejected) lines.push(`  rejected  ${what}: ${why}`);
   return lines.map(oneLine);
 }
 
@@ -114,12 +119,12 @@ export function explainDecision(decision: Decision): string[] {
  */
 export function explainCopies(copies: readonly CopyProof[]): string[] {
   const lines = copies.flatMap(({ copy, proof, required, enough, wanted }) => {
-    const raise = proof.raise.length === 0 ? '' : `; to raise it: ${proof.raise.join('; ')}`;
-    const use = enough ? 'enough' : 'not enough';
+    const raise = proof.raise.length === 0 ? '' : `; for stronger proof: ${proof.raise.join('; ')}`;
+    const use = enough ? 'sufficient' : 'not sufficient';
     return [
-      `  P${proof.level}    ${copy}: ${proof.rests.join('; ')}`,
+      `  copy  ${copy} (proof: ${PROOF_NAMES[proof.level]}): ${proof.rests.join('; ')}`,
       wanted
-        ? '        this is the current copy, and it runs'
+        ? '        current copy, running'
         : `        ${use} to start another copy (failover.proof: ${required})${raise}`,
     ];
   });

@@ -11,7 +11,7 @@ import { formatEvent } from './format.ts';
 
 /** `plain` prints the lines; `command` sends a command to the runner, unchanged. */
 export function githubActionsReporter(plain: Reporter, command: (line: string) => void): Reporter {
-  /** The operation whose group is open. Operations run at the same time, but groups can't be nested. */
+  /** The operation whose group is open. Operations run at the same time, but groups cannot be nested. */
   let open: string | null = null;
   const known = new Set<string>();
 

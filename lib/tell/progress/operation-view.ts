@@ -1,11 +1,12 @@
 /** Draws an operation in the list: a line for each step, and a bar for steps that take time. */
 import type { DefaultRenderer, Listr, ListrTask, ListrTaskWrapper, SimpleRenderer } from 'listr2';
+import { stepLabel } from '../../model/step-names.ts';
 import { redact } from '../../util/redact.ts';
 import { printable } from '../../util/text.ts';
 import { toAscii } from '../formats/ascii.ts';
 import { createTaskSlot, type TerminalInfo } from './task-list.ts';
 
-type Result = { readonly kind: 'done' | 'failed' | 'skipped' | 'cut'; readonly note: string };
+type Result = { readonly kind: 'done' | 'failed' | 'skipped' | 'unstarted' | 'cut'; readonly note: string };
 
 type Task = ListrTaskWrapper<unknown, typeof DefaultRenderer, typeof SimpleRenderer>;
 type Steps = Listr<unknown, typeof DefaultRenderer, typeof SimpleRenderer>;
@@ -26,6 +27,7 @@ export interface OperationView {
 
 interface Slot {
   readonly name: string;
+  readonly label: string;
   readonly result: Promise<Result>;
   readonly settle: (result: Result) => void;
   begun: boolean;
@@ -64,8 +66,8 @@ export function createOperationView(
     for (const name of names) {
       const slot = slots.get(name);
       slot?.settle({
-        kind: rest === 'cut' && slot.begun ? 'cut' : 'skipped',
-        note: rest === 'cut' ? 'not begun' : 'not needed',
+        kind: rest === 'skipped' ? rest : slot.begun ? 'cut' : 'unstarted',
+        note: rest === 'cut' ? 'not started' : 'not needed',
       });
     }
   }
@@ -98,14 +100,14 @@ export function createOperationView(
       return task.newListr(
         [
           ...first.map((slot): ListrTask<unknown, typeof DefaultRenderer> => ({
-            title: fitToWidth(slot.name, terminal),
+            title: fitToWidth(slot.label, terminal),
             task: (_, step) => drawStep(slot, step, terminal),
           })),
           ...places.map(({ taken }): ListrTask<unknown, typeof DefaultRenderer> => ({
             async task(_, step) {
               const slot = await taken;
               if (slot === null) return;
-              step.title = fitToWidth(slot.name, terminal);
+              step.title = fitToWidth(slot.label, terminal);
               await drawStep(slot, step, terminal);
             },
           })),
@@ -118,14 +120,19 @@ export function createOperationView(
 
 /** Rejects if the step failed, so that Listr2 draws it in red. This does not affect the operation. */
 async function drawStep(slot: Slot, task: Task, terminal: TerminalInfo): Promise<void> {
-  slot.show = (text) => (task.title = fitToWidth(`${slot.name} ${text}`.trimEnd(), terminal));
+  slot.show = (text) => (task.title = fitToWidth(`${slot.label} ${text}`.trimEnd(), terminal));
   if (slot.text !== '') slot.show(slot.text);
   const { kind, note } = await slot.result;
-  if (kind === 'skipped') {
-    task.skip(fitToWidth(`${slot.name} (${note})`, terminal));
+  if (kind === 'skipped' && !terminal.showSkipped) {
+    // Listr2 does not draw a task without a title.
+    delete task.task.title;
     return;
   }
-  task.title = fitToWidth(kind === 'cut' ? `${slot.name}: interrupted` : `${slot.name}: ${note}`, terminal);
+  if (kind === 'skipped' || kind === 'unstarted') {
+    task.skip(fitToWidth(`${slot.label} (${note})`, terminal));
+    return;
+  }
+  task.title = fitToWidth(kind === 'cut' ? `${slot.label}: interrupted` : `${slot.label}: ${note}`, terminal);
   if (kind !== 'done') throw new Error(task.title);
 }
 
@@ -134,6 +141,7 @@ function createSlot(name: string): Slot {
   const result = new Promise<Result>((done) => (resolve = done));
   const slot: Slot = {
     name,
+    label: stepLabel(name),
     result,
     settle(outcome) {
       slot.settled = true;

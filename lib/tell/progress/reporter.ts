@@ -32,14 +32,14 @@ const RANK = { error: 0, warn: 1, info: 2, debug: 3 } as const;
 const PROGRESS_FIRST_MS = 10_000;
 const PROGRESS_MAX_MS = 300_000;
 
-function levelOf(event: Event): keyof typeof RANK {
+function levelOf(event: Event, json: boolean): keyof typeof RANK {
   if (event.kind === 'note') return event.level;
   if (event.kind === 'step-failed') return 'warn';
   if (event.kind === 'verdict' && event.repeats === true) return 'debug';
   // The failure count has already reported this.
   if (event.kind === 'availability' && event.down) return 'debug';
-  // A skipped step, such as one without hooks, is not worth a line.
-  if (event.kind === 'step-done' && event.skipped === true) return 'debug';
+  // A skipped step, such as one without hooks, is not worth a line. Programs expect an end for every step.
+  if (event.kind === 'step-done' && event.skipped === true && !json) return 'debug';
   // A wait without gates adds nothing to the preceding health and failure count.
   if (event.kind === 'decision') {
     const { kind, gates } = event.decision;
@@ -69,7 +69,7 @@ function plainReporter({ io, clock, level, json }: ReporterOptions): PlainReport
   return {
     report(event, now = clock.now()) {
       if (event.kind === 'step-failed') addTo(failed, event.operation, event.note);
-      if (RANK[levelOf(event)] > RANK[level]) return;
+      if (RANK[levelOf(event, json)] > RANK[level]) return;
       if (event.kind === 'step-progress') {
         const key = `${event.operation} ${event.step}`;
         const due = next.get(key);
@@ -102,7 +102,7 @@ function withoutRepeats(text: string, failed: readonly string[]): string {
 }
 
 /** Loads Listr2 only when the first operation starts. */
-function lazySteps({ io, clock }: ReporterOptions, plain: PlainReporter): Reporter {
+function lazySteps({ io, clock, level }: ReporterOptions, plain: PlainReporter): Reporter {
   let chain: Promise<Reporter> | null = null;
   return {
     report(event) {
@@ -112,6 +112,7 @@ function lazySteps({ io, clock }: ReporterOptions, plain: PlainReporter): Report
         stepsReporter({
           columns: () => io.columns,
           ascii: io.ascii ?? false,
+          showSkipped: level === 'debug',
           now: () => clock.now(),
           line: (e, at) => plain.report(e, at),
         }),

@@ -68,7 +68,7 @@ export function stepsReporter({
     if (drawing === undefined || next === undefined) return;
     drawing.begin(next);
     if (event.kind === 'step-failed') drawing.finish(next, { kind: 'failed', note: event.note });
-    else drawing.show(next, event.kind === 'step-done' ? '' : 'waits for its turn');
+    else drawing.show(next, event.kind === 'step-done' ? '' : '(queued)');
   }
 
   function report(event: Event): void {
@@ -84,7 +84,9 @@ export function stepsReporter({
         drawings.get(event.operation)?.show(event.step, `${bar(event.percent)}${event.text}`);
         return;
       case 'step-done':
-        drawings.get(event.operation)?.finish(event.step, { kind: 'done', note: event.note });
+        drawings
+          .get(event.operation)
+          ?.finish(event.step, { kind: event.skipped === true ? 'skipped' : 'done', note: event.note });
         return;
       case 'step-failed':
         drawings.get(event.operation)?.finish(event.step, { kind: 'failed', note: event.note });

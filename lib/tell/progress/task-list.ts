@@ -8,6 +8,8 @@ export interface TerminalInfo {
   readonly columns: () => number;
   /** The terminal does not support UTF-8. */
   readonly ascii: boolean;
+  /** Steps that had nothing to do stay in the list. */
+  readonly showSkipped: boolean;
 }
 
 export interface TaskList {

@@ -30,7 +30,7 @@ export function requiredActions(
           {
             since: error.at,
             container,
-            title: `${container} needs you`,
+            title: `${container} requires action`,
             ...errorStateReason(container, error),
           },
         ],

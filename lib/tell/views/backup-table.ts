@@ -1,7 +1,6 @@
 /** Formats the output of `backup list` and `backup prune`. Pure. */
 import type { BackupChoice } from '../../decide/backups/choose.ts';
-import { guestNoun } from '../../model/cluster/guest-kind.ts';
-import { guestKindOfVolid } from '../../model/cluster/volid.ts';
+
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { parseBackupNotes } from '../../decide/backups/notes.ts';
 import type { PruneEntry } from '../../decide/backups/prune.ts';
@@ -39,7 +38,7 @@ export function backupRow(backup: BackupView, rules: BackupOwnerRules, choice: B
   const whose = identifyBackup(backup, rules);
   const use = choice.chosen?.volid === backup.volid;
   const rejected = choice.rejected.find((r) => r.what === backup.volid)?.why;
-  const whoseWhy = 'why' in whose ? whose.why : 'its copy is retired';
+  const whoseWhy = 'why' in whose ? whose.why : 'backup of a retired copy';
   return {
     container: rules.guest.name,
     volid: backup.volid,
@@ -63,17 +62,17 @@ export function backupRow(backup: BackupView, rules: BackupOwnerRules, choice: B
 
 export function backupTable(rows: readonly BackupRow[], now: number, columns: number): string {
   // The name column can be dropped if there is only one guest.
-  const name = guestNoun(rows.map(({ volid }) => ({ type: guestKindOfVolid(volid) }))).toUpperCase();
-  const onlyGuest = new Set(rows.map((row) => row.container)).size === 1 ? [name] : [];
+
+  const onlyGuest = new Set(rows.map((row) => row.container)).size === 1 ? ['GUEST'] : [];
   return table(
-    [name, 'VOLID', 'MADE', 'AGE', 'SIZE', 'OF', 'VERIFIED', 'FLAGS', 'USE'],
+    ['GUEST', 'VOLID', 'CREATED', 'AGE', 'SIZE', 'COPY', 'VERIFIED', 'FLAGS', 'USE'],
     rows.map((row) => [
       row.container,
       row.volid,
       formatStamp(row.at).slice(0, -3),
       formatSpan(now - row.at),
       row.unfinished ? '-' : formatSize(row.size),
-      row.epoch === null ? row.of : `${row.of} (${row.epoch})`,
+      row.epoch === null ? row.of : `${row.of} (generation ${row.epoch})`,
       row.verification ?? '-',
       [
         row.damaged ? 'damaged' : '',
@@ -85,7 +84,7 @@ export function backupTable(rows: readonly BackupRow[], now: number, columns: nu
       row.verdict,
     ]),
     columns,
-    ['MADE', 'FLAGS', 'VERIFIED', 'OF', 'SIZE', ...onlyGuest],
+    ['CREATED', 'FLAGS', 'VERIFIED', 'COPY', 'SIZE', ...onlyGuest],
   );
 }
 
@@ -110,14 +109,7 @@ export function pruneRow(
 
 export function pruneTable(rows: readonly PruneRow[], columns: number): string {
   return table(
-    [
-      guestNoun(rows.map(({ volid }) => ({ type: guestKindOfVolid(volid) }))).toUpperCase(),
-      'VOLID',
-      'MADE',
-      'SIZE',
-      'DO',
-      'WHY',
-    ],
+    ['GUEST', 'VOLID', 'CREATED', 'SIZE', 'ACTION', 'REASON'],
     rows.map((row) => [
       row.container,
       row.volid,
@@ -127,7 +119,7 @@ export function pruneTable(rows: readonly PruneRow[], columns: number): string {
       row.why,
     ]),
     columns,
-    ['SIZE', 'MADE'],
+    ['SIZE', 'CREATED'],
   );
 }
 
@@ -137,6 +129,6 @@ export function protectedLines(rows: readonly PruneRow[]): string[] {
     .filter((row) => row[INTERNAL]?.isProtected === true)
     .map(
       ({ container, volid, size }) =>
-        `${formatSize(size)} of a protected backup stay until you type \`proxwarden backup unprotect ${container} --volid ${volid}\``,
+        `a protected backup (${formatSize(size)}) is never pruned; to release it, run \`proxwarden backup unprotect ${container} --volid ${volid}\``,
     );
 }

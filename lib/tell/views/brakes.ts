@@ -5,13 +5,16 @@ import type { Suspension, State } from '../../model/state/state.ts';
 import type { Operation } from '../../model/operation.ts';
 import { isPastSafeRollback } from '../../model/phase.ts';
 import { formatAgo, formatUntil } from '../../util/units.ts';
+import { stepLabel } from '../../model/step-names.ts';
 import { table } from '../formats/tables.ts';
 
 /** A line while everything is paused; otherwise none. */
 export function pauseLines({ paused }: Pick<State, 'paused'>, now: number): string[] {
   return paused === null
     ? []
-    : [`${pauseText(paused, now)}: nothing is done by itself; \`proxwarden unpause\` ends it`];
+    : [
+        `${pauseText(paused, now)}; no automatic action is taken until you run \`proxwarden unpause\`${paused.until === null ? '' : ' or the pause expires'}`,
+      ];
 }
 
 export interface MaintenanceRow {
@@ -49,16 +52,16 @@ export function maintenanceRows({ maintenance }: State, observation: Observation
 
 export function maintenanceTable(rows: readonly MaintenanceRow[], now: number, width: number): string {
   return table(
-    ['IN MAINTENANCE', 'BY', 'SINCE', 'STILL', 'REASON'],
+    ['IN MAINTENANCE', 'BY', 'SINCE', 'REMAINING', 'REASON'],
     rows.map(({ kind, name, by, since, until, reason }) => [
       kind === 'node' ? `node ${name}` : name,
       by,
       since === null ? '-' : formatAgo(since, now),
       until === null
-        ? 'until it is ended there'
+        ? 'until ended in Proxmox VE'
         : until > now
           ? formatUntil(until, now)
-          : 'over with the next run',
+          : 'ends at the next run',
       reason,
     ]),
     width,
@@ -85,7 +88,7 @@ export function describeRunningOperations(running: readonly Operation[]): Runnin
     operation: op.id,
     container: op.container,
     kind: op.kind,
-    step: op.steps.at(-1)?.name ?? 'its beginning',
+    step: op.steps.at(-1)?.name ?? 'starting',
     goesOn: isPastSafeRollback(op),
   }));
 }
@@ -97,8 +100,8 @@ export function runningOperationLine({
   step,
   goesOn,
 }: RunningOperationInfo): string {
-  const what = `${container}: ${kind} ${operation} is under way (${step})`;
+  const what = `${container}: ${kind} ${operation} is in progress (${stepLabel(step)})`;
   return goesOn
-    ? `${what}: it goes on to its end, since half of it would be worse`
-    : `${what}: nothing has been stopped, powered off or restored yet, so it ends at its next step`;
+    ? `${what} and will finish, because it is past the point of safe rollback`
+    : `${what} and will be canceled at its next step, because nothing has been stopped, powered off or restored yet`;
 }

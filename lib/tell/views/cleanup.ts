@@ -1,7 +1,8 @@
 /** Formats the plan of `cleanup` as text and JSON rows. Pure. */
 import { removableEntries, type CleanupPlan } from '../../decide/leftovers/cleanup.ts';
 import { volumeBytes } from '../../model/cluster/guest-config.ts';
-import { copyKey } from '../../decide/copies/names.ts';
+import { copyKey, copyName } from '../../decide/copies/names.ts';
+import { storedKind } from '../../model/cluster/guest-kind.ts';
 import { formatSize } from '../../util/units.ts';
 import { table } from '../formats/tables.ts';
 
@@ -9,6 +10,8 @@ export interface CleanupRow {
   readonly copy: string;
   readonly node: string;
   readonly vmid: number;
+  /** Absent: a container. */
+  readonly type?: 'qemu';
   /** The volids of its disks. */
   readonly disks: readonly string[];
   /** The size of its disks according to the config; null if not specified. */
@@ -29,10 +32,11 @@ export function cleanupRows(plan: CleanupPlan, only: readonly number[]): Cleanup
       copy: copyKey(old),
       node: old.node,
       vmid: old.vmid,
+      ...storedKind(old),
       disks: disks.map((d) => d.source),
       bytes: volumeBytes({ mounts: [...disks] }),
       remove,
-      why: remove ? null : (stays ?? gate?.evidence ?? 'not named by --vmid'),
+      why: remove ? null : (stays ?? gate?.evidence ?? 'not selected by --vmid'),
     };
   });
 }
@@ -41,7 +45,7 @@ export function cleanupRows(plan: CleanupPlan, only: readonly number[]): Cleanup
 export function cleanupText(plan: CleanupPlan, rows: readonly CleanupRow[], columns: number): string {
   const gates = plan.gates.map(
     ({ gate, ok, evidence, flip }) =>
-      `  ${ok ? 'pass' : 'FAIL'}  ${gate.padEnd(7)}  ${evidence}${ok || flip === null ? '' : `\n        to change that: ${flip}`}`,
+      `  ${ok ? 'pass' : 'FAIL'}  ${gate.padEnd(7)}  ${evidence}${ok || flip === null ? '' : `\n        to fix: ${flip}`}`,
   );
   const gate = plan.gates.find((g) => !g.ok);
   const toDelete = rows.filter((r) => r.remove);
@@ -50,9 +54,9 @@ export function cleanupText(plan: CleanupPlan, rows: readonly CleanupRow[], colu
       ? []
       : [
           table(
-            ['COPY', 'SIZE', 'DO', 'DISKS'],
+            ['COPY', 'SIZE', 'ACTION', 'DISKS'],
             rows.map((r) => [
-              r.copy,
+              copyName(r),
               r.bytes === null ? '-' : formatSize(r.bytes),
               r.remove ? 'delete' : 'keep',
               r.disks.join(' '),
@@ -62,21 +66,21 @@ export function cleanupText(plan: CleanupPlan, rows: readonly CleanupRow[], colu
         ]),
     ...gates,
     ...rows.flatMap((r) =>
-      r.why === null || gate?.evidence === r.why ? [] : [`  keep  ${r.copy}: ${r.why}`],
+      r.why === null || gate?.evidence === r.why ? [] : [`  keep  ${copyName(r)}: ${r.why}`],
     ),
-    // Proxmox VE can't mount disks of virtual machines.
-    ...toDelete.flatMap(({ node, vmid }) =>
-      plan.entries.some(({ old }) => old.vmid === vmid && old.type === 'qemu')
+    // Proxmox VE cannot mount disks of virtual machines.
+    ...toDelete.flatMap(({ node, vmid, type }) =>
+      type === 'qemu'
         ? []
         : [
-            `  look into it first, on ${node}: \`pct mount ${vmid}\`, its files are below /var/lib/lxc/${vmid}/rootfs, \`pct unmount ${vmid}\``,
+            `  to inspect CT ${vmid} first, run \`pct mount ${vmid}\` on ${node}, look in /var/lib/lxc/${vmid}/rootfs, then run \`pct unmount ${vmid}\``,
           ],
     ),
     // The side effects of a delete without `purge` are from Proxmox's source, and unmeasured.
     ...(toDelete.length === 0
       ? []
       : [
-          `  with it go its firewall rules and permissions on /vms/${toDelete.map((r) => r.vmid).join(', ')}; its backups stay, and so does its vmid in backup and replication jobs`,
+          `  deleting a copy also removes its firewall rules and permissions (${toDelete.map((r) => `/vms/${r.vmid}`).join(', ')}); its backups remain, and its vmid stays in backup and replication jobs`,
         ]),
   ].join('\n');
 }

@@ -1,6 +1,8 @@
 /** Lists past operations with their steps and times, from the journals. Pure. */
 import { failoverCost, type FailoverCost } from '../../decide/times/cost.ts';
-import { storedKind, guestNoun } from '../../model/cluster/guest-kind.ts';
+import { copyName } from '../../decide/copies/names.ts';
+import { storedKind } from '../../model/cluster/guest-kind.ts';
+import { operationLabel, stepLabel } from '../../model/step-names.ts';
 import type { Operation } from '../../model/operation.ts';
 import { formatDuration, formatStamp } from '../../util/units.ts';
 import { table } from '../formats/tables.ts';
@@ -8,6 +10,8 @@ import { table } from '../formats/tables.ts';
 export interface HistoryRow extends FailoverCost {
   readonly operation: string;
   readonly kind: Operation['kind'];
+  /** The kind as it is displayed, such as `failback`. */
+  readonly label: string;
   readonly container: string;
   /** Absent: a container. */
   readonly type?: 'qemu';
@@ -16,11 +20,13 @@ export interface HistoryRow extends FailoverCost {
   readonly status: Operation['status'];
   /** Epoch ms. */
   readonly startedAt: number;
-  /** null: the operation is under way, or was interrupted. */
+  /** null: the operation is in progress, or was interrupted. */
   readonly endedAt: number | null;
   readonly reason: string;
   /** The move, `pve1/101 → pve2/1000101`; null: the operation moves nothing. */
   readonly move: string | null;
+  /** The move as it is displayed, `CT 101 on pve1 → CT 1000101 on pve2`. */
+  readonly moveText: string | null;
   readonly steps: readonly HistoryStep[];
 }
 
@@ -43,20 +49,24 @@ function rowOf(op: Operation): HistoryRow {
   const done = op.kind === 'failover' && op.status === 'done';
   // An operation that was cancelled, or did not get that far, has moved nothing.
   const moved = done || (op.status !== 'cancelled' && data.live !== null);
+  const kind = storedKind({ type: data.type ?? action?.from.type });
+  const move =
+    action === null || !moved
+      ? null
+      : [action.from, { ...(data.target ?? action.target), vmid: data.live?.vmid ?? action.vmid }];
   return {
     operation: op.id,
     kind: op.kind,
+    label: operationLabel(op),
     container: op.container,
-    ...storedKind({ type: data.type ?? action?.from.type }),
+    ...kind,
     cluster: action?.from.cluster ?? null,
     status: op.status,
     startedAt: op.createdAt,
     endedAt: op.endedAt,
     reason: op.reason,
-    move:
-      action === null || !moved
-        ? null
-        : `${action.from.node}/${action.from.vmid} → ${data.target?.node ?? action.target.node}/${data.live?.vmid ?? action.vmid}`,
+    move: move?.map(({ node, vmid }) => `${node}/${vmid}`).join(' → ') ?? null,
+    moveText: move?.map((copy) => copyName({ ...copy, ...kind }, action?.from.cluster)).join(' → ') ?? null,
     ...failoverCost(op),
     steps: op.steps.map(({ name, status, startedAt, endedAt, note, task }) => ({
       step: name,
@@ -69,25 +79,24 @@ function rowOf(op: Operation): HistoryRow {
   };
 }
 
-/** Below this width, the losses are shown under each row instead of in columns. */
-const NARROW = 120;
+/** Below this width, each operation's id, move and cost share the last column. */
+const NARROW = 140;
 
-/** A table with one line per operation. */
+/** A table with one row per operation. */
 export function historyTable(rows: readonly HistoryRow[], width: number): string {
-  const name = guestNoun(rows).toUpperCase();
   if (width < NARROW)
     return table(
-      ['WHEN', name, 'WHAT', 'STATUS', 'OPERATION', 'MOVED'],
+      ['STARTED', 'GUEST', 'TYPE', 'STATUS', 'OPERATION'],
       rows.map((row) => [
-        formatStamp(row.startedAt),
+        formatStamp(row.startedAt).slice(0, -3),
         row.container,
-        row.kind,
+        row.label,
         row.status,
-        row.operation,
         [
-          row.move ?? [],
-          row.outageMs === null ? [] : `down for ${formatDuration(row.outageMs)}`,
-          row.lostMs === null ? [] : `${formatDuration(row.lostMs)} of data lost`,
+          row.operation,
+          row.moveText ?? [],
+          row.outageMs === null ? [] : `downtime ${formatDuration(row.outageMs)}`,
+          row.lostMs === null ? [] : `data loss ${formatDuration(row.lostMs)}`,
         ]
           .flat()
           .join(', '),
@@ -95,40 +104,38 @@ export function historyTable(rows: readonly HistoryRow[], width: number): string
       width,
     );
   return table(
-    ['WHEN', name, 'WHAT', 'STATUS', 'TOOK', 'OUTAGE', 'DATA LOST', 'OPERATION', 'MOVED'],
+    ['STARTED', 'GUEST', 'TYPE', 'STATUS', 'DURATION', 'DOWNTIME', 'DATA LOSS', 'OPERATION', 'MOVE'],
     rows.map((row) => [
       formatStamp(row.startedAt),
       row.container,
-      row.kind,
+      row.label,
       row.status,
       row.endedAt === null ? '-' : formatDuration(row.endedAt - row.startedAt),
       row.outageMs === null ? '-' : formatDuration(row.outageMs),
       row.lostMs === null ? '-' : formatDuration(row.lostMs),
       row.operation,
-      row.move ?? '-',
+      row.moveText ?? '-',
     ]),
     width,
-    ['TOOK', 'DATA LOST', 'OUTAGE'],
+    ['DURATION', 'DATA LOSS', 'DOWNTIME'],
   );
 }
 
 /** Everything about one operation, step by step. */
 export function historyDetail(row: HistoryRow): string[] {
-  const took = row.endedAt === null ? 'not ended' : `took ${formatDuration(row.endedAt - row.startedAt)}`;
+  const took = row.endedAt === null ? 'not finished' : `took ${formatDuration(row.endedAt - row.startedAt)}`;
   return [
-    `${row.operation}  ${row.kind} ${row.container}: ${row.status}, ${took}`,
-    `  why      ${row.reason}`,
-    ...(row.move === null ? [] : [`  moved    ${row.move}`]),
+    `${row.operation}  ${row.label} ${row.container}: ${row.status}, ${took}`,
+    `  reason     ${row.reason}`,
+    ...(row.moveText === null ? [] : [`  move       ${row.moveText}`]),
     ...(row.outageMs === null
       ? []
-      : [`  outage   ${formatDuration(row.outageMs)}, from the first failure or the stop to the answer`]),
-    ...(row.lostMs === null
-      ? []
-      : [`  lost     ${formatDuration(row.lostMs)} of data, the age of the backup`]),
+      : [`  downtime   ${formatDuration(row.outageMs)} (until the guest passed its checks)`]),
+    ...(row.lostMs === null ? [] : [`  data loss  ${formatDuration(row.lostMs)} (the age of the backup)`]),
     ...row.steps.map(({ step, status, startedAt, tookMs, note }) =>
       [
         `  +${formatDuration(Math.max(startedAt - row.startedAt, 0)).padEnd(12)}`,
-        step,
+        stepLabel(step),
         tookMs === null ? '' : `(${formatDuration(tookMs)})`,
         status === 'done' ? '' : status.toUpperCase(),
         note === '' ? '' : `— ${note}`,

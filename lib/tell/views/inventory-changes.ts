@@ -17,8 +17,8 @@ export function changesSummary(changes: readonly InventoryChange[]): string {
   if (changes.length === 0) return 'no protection changes';
   const parts = [
     [count('loses'), 'lose protection', 'loses protection'],
-    [count('gains'), 'gain it', 'gains it'],
-    [count('changes'), 'keep it with other settings', 'keeps it with other settings'],
+    [count('gains'), 'gain protection', 'gains protection'],
+    [count('changes'), 'have changed settings', 'has changed settings'],
   ] as const;
   const said = parts.flatMap(([n, many, singular]) => (n === 0 ? [] : [`${n} ${n === 1 ? singular : many}`]));
   const others = count('everything');
@@ -60,7 +60,7 @@ export function changesText(changes: readonly InventoryChange[]): string[] {
     changesSummary(changes),
     ...groupChanges(changes).flatMap((group) => [
       `${group.isWeaker ? 'weaker: ' : ''}${headOf(group, (text) => text)}`,
-      ...group.risks.map((risk) => `  LOOK: ${risk}`),
+      ...group.risks.map((risk) => `  REVIEW: ${risk}`),
       ...shown(group.details).map((detail) => `  ${detail}`),
     ]),
   ].map((line) => (line.startsWith('  ') ? `  ${plainText(line, 400)}` : plainText(line, 4_000)));
@@ -70,7 +70,7 @@ export function changesText(changes: readonly InventoryChange[]): string[] {
 export function changesMarkdown(changes: readonly InventoryChange[]): string {
   const icon = { loses: '🔴', everything: '🔵', changes: '🟡', gains: '🟢' } as const;
   const lines = [
-    '### What this changes for your protection',
+    '### Protection changes',
     '',
     `**${changesSummary(changes)}**`,
     ...groupChanges(changes).flatMap((group) => [
@@ -91,7 +91,7 @@ export function changesMarkdown(changes: readonly InventoryChange[]): string {
   const whole = `${lines.join('\n')}\n`;
   return whole.length <= MAX_COMMENT_LENGTH
     ? whole
-    : `${lines.slice(0, 3).join('\n')}\n\nThe list is too long for a comment: run \`proxwarden validate --against\` on both versions.\n`;
+    : `${lines.slice(0, 3).join('\n')}\n\nThe list is too long for a comment. Run \`proxwarden validate --against\` on both versions.\n`;
 }
 
 function shown(details: readonly string[]): string[] {

@@ -133,7 +133,7 @@ function rowOf(input: NodesInput, cluster: string, node: string, containers: Nod
     lastAnswerAt: answered === 0 ? null : answered,
     power:
       switchedOffAt !== null && switchedOffAt > (read?.at ?? 0)
-        ? { power: 'off', at: switchedOffAt, detail: 'ProxWarden has switched it off' }
+        ? { power: 'off', at: switchedOffAt, detail: 'powered off by ProxWarden' }
         : read,
     switchedOffAt,
     maintenance: nodeInMaintenance({ state, observation, now }, { cluster, node })?.why ?? null,
@@ -169,26 +169,18 @@ function detailOf(
     ...(maintenance === null ? [] : [maintenance]),
     ...(switchedOffAt === null
       ? []
-      : [`switched off by ProxWarden ${formatAgo(switchedOffAt, now)}: ${powerOnAdvice(inventory, row)}`]),
+      : [`powered off by ProxWarden ${formatAgo(switchedOffAt, now)}; ${powerOnAdvice(inventory, row)}`]),
     ...(row.state === 'unknown'
-      ? [
-          row.lastAnswerAt === null && observation === null
-            ? 'nothing has looked at it yet'
-            : 'its cluster can’t be seen',
-        ]
+      ? [row.lastAnswerAt === null && observation === null ? 'not polled yet' : 'its cluster cannot be read']
       : []),
     ...(row.state === 'offline' && switchedOffAt === null && isShutDown(state, row)
-      ? ['somebody has shut it down']
+      ? ['shut down manually']
       : []),
     ...(row.state === 'online'
-      ? [
-          isAlone
-            ? 'it has no quorum: what runs there runs on, and nothing can be started'
-            : nodeFailureText(row),
-        ]
+      ? [isAlone ? 'no quorum; running guests keep running, but none can be started' : nodeFailureText(row)]
       : names === ''
         ? []
-        : [`${names} ${containers.length === 1 ? 'was' : 'were'} there`]),
+        : [`was running ${names}`]),
   ].join('; ');
 }
 
@@ -207,16 +199,16 @@ function nodeFailureText({ containers, others }: Pick<NodeRow, 'containers' | 'o
   const unknown = of(null);
   if (unknown.length > 0 && of('automatic', 'by-hand', 'blocked').length === 0) {
     const names = containers.map(({ container }) => container);
-    return `it runs ${listed([...names, ...more])}`;
+    return `runs ${listed([...names, ...more])}`;
   }
-  if (containers.length === 0 && more.length === 0) return 'nothing runs there';
-  return `if it dies: ${[
-    ...phrase(of('automatic'), 'moves by itself', 'move by themselves'),
-    ...phrase(of('by-hand'), 'waits for you', 'wait for you'),
-    ...phrase(of('blocked'), 'can’t be moved', 'can’t be moved'),
-    ...phrase(unknown, 'has not been looked at yet', 'have not been looked at yet'),
+  if (containers.length === 0 && more.length === 0) return 'no running guests';
+  return `if it fails: ${[
+    ...phrase(of('automatic'), 'fails over automatically', 'fail over automatically'),
+    ...phrase(of('by-hand'), 'needs a manual failover', 'need a manual failover'),
+    ...phrase(of('blocked'), 'cannot fail over', 'cannot fail over'),
+    ...phrase(unknown, 'has not been polled yet', 'have not been polled yet'),
     ...phrase([...of('nothing'), ...more], (others ?? 0) > 1 ? 'stay down' : 'stays down', 'stay down'),
-  ].join('; ')}${of('by-hand', 'blocked').length === 0 ? '' : ' (`proxwarden doctor` says why)'}`;
+  ].join('; ')}${of('by-hand', 'blocked').length === 0 ? '' : ' (`proxwarden doctor` shows why)'}`;
 }
 
 /** Name, state, power, last response and detail of each node. */
@@ -236,9 +228,9 @@ export function nodeTable(rows: readonly NodeRow[], now: number, width: number):
   const unread = rows.every(({ power }) => power === null);
   const shown = (cells: readonly string[]): string[] => (unread ? cells.toSpliced(2, 1) : [...cells]);
   return table(
-    shown(['NODE', 'STATE', 'POWER', 'LAST ANSWER', 'DETAIL']),
+    shown(['NODE', 'STATE', 'POWER', 'LAST SEEN', 'DETAIL']),
     nodeCells(rows, now).map(shown),
     width,
-    ['POWER', 'LAST ANSWER'],
+    ['POWER', 'LAST SEEN'],
   );
 }

@@ -7,11 +7,11 @@ export function diskLines(disks: readonly OldDisk[], problems: readonly string[]
   if (disks.length === 0)
     return [
       problems.length === 0
-        ? 'no disks of earlier copies are left'
-        : 'no disks of earlier copies were found, but not all disks can be seen',
+        ? 'no leftover disks of earlier copies'
+        : 'no leftover disks of earlier copies found, but some disks could not be listed',
     ];
   return disks.flatMap(({ container, volume: { node, volid, size, at }, whose, look }) => [
-    `${container}: ${volid} on ${node}, ${formatSize(size)}${at === null ? '' : `, made ${formatAgo(at, now)}`}, ${whose}`,
-    `  to look into it, on ${node}: ${look}`,
+    `${container}: ${volid} on ${node}, ${formatSize(size)}${at === null ? '' : `, created ${formatAgo(at, now)}`}, ${whose}`,
+    `  to inspect it on ${node}: ${look}`,
   ]);
 }

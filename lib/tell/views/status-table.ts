@@ -2,14 +2,17 @@
 import { maintenanceGate } from '../../decide/suspensions.ts';
 import { remainingText } from '../../decide/times/estimates.ts';
 import { failoversWithinDay } from '../../decide/limits.ts';
-import { copyKey } from '../../decide/copies/names.ts';
-import { storedKind, guestNoun } from '../../model/cluster/guest-kind.ts';
+import { copyKey, copyName } from '../../decide/copies/names.ts';
+import { storedKind } from '../../model/cluster/guest-kind.ts';
 import type { Observation, ProbeResult } from '../../model/cluster/observation.ts';
 import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
 import { emptyGuestState, type GuestState, type State } from '../../model/state/state.ts';
 import type { Operation } from '../../model/operation.ts';
 import { stepsAt } from '../../model/phase.ts';
 import { formatAgo, formatDuration, formatSince, formatUntil } from '../../util/units.ts';
+import { operationLabel, stepLabel } from '../../model/step-names.ts';
+import { counted, failureCount } from '../../util/text.ts';
+import { copyKeyName } from '../formats/copy-key.ts';
 import { table } from '../formats/tables.ts';
 import { wrapLines } from '../formats/wrap.ts';
 import { withoutLatency } from '../../model/fragments.ts';
@@ -84,7 +87,7 @@ export function leftInventory(
       return {
         container: name,
         where,
-        text: `${name} is not in the inventory any more${where === null ? '' : `; it was last seen as ${where}`}; its older copies are still kept from starting: put it back, or \`proxwarden forget ${name}\``,
+        text: `${name} is no longer in the inventory${current === null ? '' : ` (last seen as ${copyName(current)})`}, but its older copies are still kept stopped; add it again, or run \`proxwarden forget ${name}\``,
       };
     });
 }
@@ -99,37 +102,33 @@ function detailOf(guest: ProtectedGuest, op: Operation | undefined, input: Brake
   const record = state.containers[guest.name] ?? emptyGuestState();
   const stuck = op && stepsAt(op, 'rollback').find((s) => s.status === 'failed');
   if (op !== undefined && stuck !== undefined)
-    return `${op.kind} under way: ${stuck.name} can't be done yet (${op.id}): ${stuck.note}`;
+    return `${operationLabel(op)} in progress (${op.id}), cannot ${stepLabel(stuck.name)} yet: ${stuck.note}`;
   if (op !== undefined)
-    return `${answerText(op, record, now)}${op.kind} under way: ${op.steps.at(-1)?.name ?? 'beginning'}${remainingText(op, now)} (${op.id})`;
+    return `${answerText(op, record, now)}${operationLabel(op)} in progress: ${stepLabel(op.steps.at(-1)?.name ?? 'starting')}${remainingText(op, now)} (${op.id})`;
   if (record.error !== null)
-    return `HANDS OFF for ${formatSince(record.error.at, now)} (${record.error.operation}): ${record.error.reason}`;
+    return `ERROR STATE for ${formatSince(record.error.at, now)} (${record.error.operation}): ${record.error.reason}`;
   const maintenance = maintenanceOf(guest, input);
   const failedOver = record.lastFailoverAt !== null && record.verdict?.kind === 'healthy';
   const cooled = cooldownUntil(guest, record);
   const flaps = failoversWithinDay(record, now).length;
   return [
     ...(maintenance === null ? [] : [maintenance]),
-    ...(failedOver ? [`failed over ${formatAgo(record.lastFailoverAt ?? now, now)}`] : []),
+    ...(failedOver ? [`moved ${formatAgo(record.lastFailoverAt ?? now, now)}`] : []),
     verdictText(record, now),
     ...(cooled === null || cooled <= now
       ? []
-      : [
-          `not moved again by itself for another ${formatUntil(cooled, now)}, unless its node is off (cooldown)`,
-        ]),
+      : [`cooldown: ${formatUntil(cooled, now)} left (ignored if its node is off)`]),
     ...(flaps < guest.failover.maxPerDay
       ? []
       : [
-          `moved by itself ${['never', 'once', 'twice'][flaps] ?? `${flaps} times`} within 24 h: next time it waits for you (maxPerDay)`,
+          `${counted(flaps, 'automatic failover')} within 24 h, so the next one must be manual (failover.maxPerDay)`,
         ]),
   ].join('; ');
 }
 
 /** The guest passes its checks, but its failover continues until the copy is backed up. */
 function answerText({ data: { verifiedAt } }: Operation, { verdict }: GuestState, now: number): string {
-  return verifiedAt === null || verdict?.kind !== 'healthy'
-    ? ''
-    : `it has answered for ${formatSince(verifiedAt, now)}; `;
+  return verifiedAt === null || verdict?.kind !== 'healthy' ? '' : `up for ${formatSince(verifiedAt, now)}; `;
 }
 
 function maintenanceOf({ name }: ProtectedGuest, { state, observation, now }: BrakesInput): string | null {
@@ -143,7 +142,7 @@ function verdictText({ verdict, stoppedSince }: GuestState, now: number): string
     return `${formatDuration(Math.max(verdict.until - now, 0))} left: ${verdict.reason}`;
   if (verdict?.kind === 'stopped-by-hand' && stoppedSince !== null)
     return `${verdict.reason}, for ${formatSince(stoppedSince, now)}`;
-  return verdict?.reason ?? 'no run has looked at it yet';
+  return verdict?.reason ?? 'not polled yet';
 }
 
 /** The end of the cooldown after its last failover, in epoch ms; null: it had none. */
@@ -151,11 +150,35 @@ function cooldownUntil({ failover }: ProtectedGuest, { lastFailoverAt }: GuestSt
   return lastFailoverAt === null ? null : lastFailoverAt + failover.cooldownMs;
 }
 
-/** Summarizes the rows: how many guests are healthy, and which are not. */
+/** Summarizes the rows: how many guests are healthy, and the state of the others. */
 export function healthText(rows: readonly StatusRow[]): string {
   const others = rows.filter((r) => r.verdict !== 'healthy');
-  const named = others.map((r) => `${r.container} (${r.verdict} ${r.failures})`).join(', ');
-  return `${rows.length - others.length} of ${rows.length} ${guestNoun(rows)}s healthy${named === '' ? '' : `; not: ${named}`}`;
+  const kinds = [...new Set(others.map((r) => r.verdict))].map((verdict) => {
+    const names = others
+      .filter((r) => r.verdict === verdict)
+      .map((r) => {
+        const [failures, threshold] = countsOf(r);
+        return failures === 0 ? r.container : `${r.container} (${failureCount(failures, threshold)})`;
+      });
+    return `${verdict}: ${names.join(', ')}`;
+  });
+  return [`${rows.length - others.length} of ${counted(rows.length, 'guest')} healthy`, ...kinds].join('; ');
+}
+
+function countsOf(row: Pick<StatusRow, 'failures'>): [failures: number, threshold: number] {
+  const [failures = 0, threshold = 0] = row.failures.split('/').map(Number);
+  return [failures, threshold];
+}
+
+/** The failure count for a column: `0`, `2 of 3`, and `45` once the threshold is exceeded. */
+export function failuresCell(row: Pick<StatusRow, 'failures'>): string {
+  const [failures, threshold] = countsOf(row);
+  return failures === 0 || failures > threshold ? String(failures) : `${failures} of ${threshold}`;
+}
+
+/** The guest's current copy for a column: `CT 101 on pve1`. */
+export function locationCell(row: Pick<StatusRow, 'where' | 'type'>): string {
+  return copyKeyName(row.where, row) ?? 'unknown';
 }
 
 /** A table with more rows does not fit on a screen, so its problems are repeated below it. */
@@ -169,13 +192,13 @@ export function statusList(rows: readonly StatusRow[], width: number): string {
 
 export function statusTable(rows: readonly StatusRow[], width: number): string {
   return table(
-    [guestNoun(rows).toUpperCase(), 'MODE', 'VERDICT', 'FAILURES', 'WHERE', 'LATENCY', 'DETAIL'],
+    ['GUEST', 'MODE', 'HEALTH', 'FAILURES', 'LOCATION', 'LATENCY', 'DETAIL'],
     rows.map((r) => [
       r.container,
       r.mode,
       r.verdict,
-      r.failures,
-      r.where,
+      failuresCell(r),
+      locationCell(r),
       r.latencyMs === null ? '-' : `${r.latencyMs} ms`,
       // Latency has a separate column.
       withoutLatency(r.detail),

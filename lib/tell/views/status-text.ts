@@ -1,5 +1,4 @@
 /** Formats `status` as a list, and as a continuously redrawn screen. Pure. */
-import { guestNoun } from '../../model/cluster/guest-kind.ts';
 import type { StandbyOverview } from '../../decide/standby/overview.ts';
 import type { DrillHistory } from '../../model/copies/drill.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
@@ -42,10 +41,10 @@ export interface Status {
   readonly drilled: readonly (DrillHistory & { readonly container: string; readonly text: string })[];
   /** Stopped copies that a failover can start. */
   readonly standbys: readonly (StandbyOverview & { readonly text: string })[];
-  readonly operations: readonly Pick<
+  readonly operations: readonly (Pick<
     Operation,
     'id' | 'kind' | 'container' | 'status' | 'createdAt' | 'endedAt' | 'reason'
-  >[];
+  > & { readonly label: string })[];
   readonly paused: Suspension | null;
   readonly maintenance: readonly MaintenanceRow[];
   readonly limits: Inventory['limits'] & { readonly withinHour: number };
@@ -66,12 +65,12 @@ export function statusNotes(status: Status): string[] {
     ...(limits.withinHour < limits.failoversPerHour
       ? []
       : [
-          `nothing more is moved by itself for now: ${counted(limits.withinHour, 'failover')} within the hour (limits.failoversPerHour)`,
+          `automatic failover is suspended after ${counted(limits.withinHour, 'failover')} within an hour (limits.failoversPerHour)`,
         ]),
     // A running operation is shown in its guest's row, and a successful reconcile needs no mention.
     ...operations
       .filter((op) => op.status !== 'running' && !(op.kind === 'reconcile' && op.status === 'done'))
-      .map((op) => `${op.id}  ${op.kind} ${op.container}: ${op.status}`),
+      .map((op) => `${op.id}  ${op.label} ${op.container}: ${op.status}`),
   ];
 }
 
@@ -79,7 +78,7 @@ export function statusNotes(status: Status): string[] {
 function homeNotes(back: Status['homeIsBack']): string[] {
   return [...new Set(back.map(({ home }) => home))].map((home) => {
     const names = back.flatMap((entry) => (entry.home === home ? [entry.container] : []));
-    return `${parseNodeKey(home).node} is back, the home of ${listed(names)}: \`proxwarden failback ${names.join(' ')}\` takes ${names.length === 1 ? 'it' : 'them'} there`;
+    return `${listed(names)} can return to the home node ${parseNodeKey(home).node}; run \`proxwarden failback ${names.join(' ')}\``;
   });
 }
 
@@ -91,7 +90,7 @@ function standbyNotes(standbys: Status['standbys'], now: number): string[] {
     ...(well.length === 0
       ? []
       : [
-          `standbys: ${listed(well.map(({ container }) => container))}; ${well.length === 1 ? 'its' : 'the oldest'} backup is of ${formatAgo(oldest, now)}`,
+          `standbys: ${listed(well.map(({ container }) => container))} (${well.length === 1 ? '' : 'oldest '}backup created ${formatAgo(oldest, now)})`,
         ]),
     ...standbys.flatMap(({ container, notes, text }) =>
       notes.length === 0 ? [] : [`${container}: ${text}`],
@@ -101,14 +100,14 @@ function standbyNotes(standbys: Status['standbys'], now: number): string[] {
 
 /** Why the tables may be wrong: they are too old, or something could not be read. */
 export function statusWarnings({ stale, lookedAt, problems, at }: Status): string[] {
-  const silence = `no run has looked for ${formatSince(lookedAt, at)}, so this is how things were, not how they are: is the timer running? \`proxwarden check\` looks now`;
+  const silence = `this status is outdated because the last poll was ${formatSince(lookedAt, at)} ago; check whether the timer is running, or run \`proxwarden check\` to poll now`;
   return [...(stale ? [silence] : []), ...problems];
 }
 
 export function lastRunText({ lastRunAt, lookedAt, at }: Status): string {
   if (lastRunAt !== null) return `last run: ${formatAgo(lookedAt, at)}`;
-  const look = lookedAt === 0 ? 'nothing has looked yet: `proxwarden check` looks now, and ' : '';
-  return `last run: never (${look}\`proxwarden install\` lets it run by itself)`;
+  const look = lookedAt === 0 ? '`proxwarden check` to poll now, and ' : '';
+  return `last run: never (run ${look}\`proxwarden install\` to schedule runs)`;
 }
 
 const WORST_FIRST = ['unhealthy', 'inconclusive', 'unknown', 'stopped-by-hand', 'healthy'];
@@ -137,7 +136,7 @@ export function statusScreen(
   const above = nodes.length === 0 ? [] : [...nodeTable(nodes, status.at, columns).split('\n'), ''];
   const below = [...statusTable(withoutReasons(guests), columns).split('\n'), ''];
   const figures = [
-    `${healthy} of ${counted(guests.length, guestNoun(guests))} healthy`,
+    `${healthy} of ${counted(guests.length, 'guest')} healthy`,
     ...(nodes.length === 0 ? [] : [`${online} of ${counted(nodes.length, 'node')} online`]),
   ];
   const summary = [...(status.lookedAt === 0 ? [] : figures), lastRunText(status)];

@@ -21,6 +21,8 @@ function told(at: number, down: boolean, since: number | null): EventRecord {
 const operation = (startedAt: number, more: Partial<HistoryRow>): HistoryRow => ({
   operation: 'op',
   kind: 'failover',
+  label: 'failover',
+  moveText: null,
   container: 'web',
   cluster: 'home',
   status: 'done',
