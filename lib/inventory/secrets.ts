@@ -51,7 +51,7 @@ function fromFile(path: string): string {
     file = readRegularFile(path, { most: MAX_SECRET_BYTES });
   } catch (error) {
     if (error instanceof NotAFileError)
-      throw fail('is not a regular file', 'reference a regular file in the inventory');
+      throw fail('is not a regular file', 'change the file: reference to a regular file');
     const missing = errorCode(error) === 'ENOENT';
     throw missing
       ? fail('does not exist', 'create the file with mode 600 and the secret on one line')

@@ -186,7 +186,7 @@ class Walker {
         offset,
         path,
         `exceeds the limit of ${MAX_YAML_NODES} values per inventory`,
-        'split the inventory into several',
+        'split it into several inventories',
       );
     if (path.length > MAX_DEPTH)
       this.#stop(offset, path.slice(0, 3), 'is nested too deeply', `use at most ${MAX_DEPTH} levels`);

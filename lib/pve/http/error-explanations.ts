@@ -298,7 +298,7 @@ export function explainPveError(serverText: string, about: string): string {
       text.replace('VMID', vmid).replaceAll(/\$(\d)/g, (_, group: string) => match[Number(group)] ?? '');
     const what = meaning === null ? serverText : `${filled(meaning)} (${serverText})`;
     if (advice === undefined) return what;
-    return `${what} — ${kindLabel === 'VM' ? filled(advice).replaceAll('`pct ', '`qm ') : filled(advice)}`;
+    return `${what} — ${kindLabel === 'VM' ? filled(advice).replaceAll('`pct restore`', '`qmrestore`').replaceAll('`pct ', '`qm ') : filled(advice)}`;
   }
   return serverText;
 }
