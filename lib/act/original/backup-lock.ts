@@ -51,8 +51,8 @@ export function staleLockFinding(
   return {
     container: guest.name,
     text: isEmpty
-      ? `${empty}; the VM will be ${isLocked ? 'unlocked and ' : ''}powered off`
-      : `${what}, and no backup is running on ${node}; the lock will be removed`,
+      ? `${empty}; planned action: ${isLocked ? 'unlock the VM and ' : ''}stop the process`
+      : `${what}, and no backup is running on ${node}; planned action: unlock the guest`,
     act: (context) =>
       runReconcileOperation(context, guest, `${isLocked ? 'unlock' : 'power off'} ${key}`, () => steps),
   };

@@ -80,7 +80,7 @@ export function unstartedCopyFinding(
   const remove: Step = { name: 'remove copy', run: (o, r) => removeUnstarted(o, r, pending, op.id) };
   return {
     container: guest.name,
-    text: `${key} is left over from ${op.id} (${op.status}) and will be deleted`,
+    text: `${key} is left over from ${op.id} (${op.status}); planned action: delete it`,
     act: (c) =>
       runReconcileOperation(
         c,
@@ -111,7 +111,7 @@ export function movedConfigFinding(
   const { moved } = op.data;
   return {
     container: guest.name,
-    text: `the config of ${copyName(from)} was left in /etc/pve/${moved.to} by ${op.id} (${op.status}) and will be moved back`,
+    text: `the config of ${copyName(from)} was left in /etc/pve/${moved.to} by ${op.id} (${op.status}); planned action: move it back`,
     act: (c) =>
       runReconcileOperation(
         c,
@@ -179,7 +179,7 @@ export function wronglyRetiredFinding(
   const onboot = guest.failover.autostart === 'proxwarden' ? null : op.data.onboot;
   return {
     container: guest.name,
-    text: `${text}; the unsuccessful failover ${op.id} left this mark, and it will be reverted`,
+    text: `${text}; planned action: revert the changes of the unsuccessful failover ${op.id}`,
     act: (c) =>
       runReconcileOperation(c, guest, `revert the changes of ${op.id} to ${key}`, () => [
         {
@@ -211,7 +211,7 @@ export function unwantedOnbootFinding(
   const key = copyName(current, guest.cluster);
   return {
     container: guest.name,
-    text: `${key} has onboot=1, but ProxWarden starts it after a boot (autostart: proxwarden); it will be set to onboot=0`,
+    text: `${key} has onboot=1, but ProxWarden starts it after a boot (autostart: proxwarden); planned action: set onboot=0`,
     act: (context) =>
       runReconcileOperation(context, guest, `set onboot=0 on ${key}`, () => [
         {
@@ -245,7 +245,7 @@ export function leftoverGuardFinding(
   const key = copyName(current, guest.cluster);
   return {
     container: guest.name,
-    text: `${key} is the current copy but has an autostart block (${guardText(guard)}) from an earlier operation; the block will be removed`,
+    text: `${key} is the current copy but has an autostart block (${guardText(guard)}) from an earlier operation; planned action: remove the block`,
     act: (context) =>
       runReconcileOperation(context, guest, `remove the autostart block of ${key}`, () => [
         {
@@ -273,7 +273,7 @@ function leftoverOnbootFinding(
   const key = copyName(current, guest.cluster);
   return {
     container: guest.name,
-    text: `${key} is the current copy but still has onboot=0 from ${note.by.join(', ')}, which did not complete; the previous value will be restored`,
+    text: `${key} is the current copy but still has onboot=0 from ${note.by.join(', ')}, which did not complete; planned action: restore the previous value`,
     act: (context) =>
       runReconcileOperation(context, guest, `restore the onboot setting of ${key}`, () => [
         {

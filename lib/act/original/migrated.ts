@@ -28,7 +28,7 @@ export function migrationFindings(guest: ProtectedGuest, observation: Observatio
       const key = copyName({ ...moved, node: moved.to }, guest.cluster);
       return {
         container: guest.name,
-        text: `${migrationText(moved)}; its lineage will be updated`,
+        text: `${migrationText(moved)}; planned action: update its lineage`,
         act: (context) =>
           runReconcileOperation(
             context,

@@ -31,7 +31,7 @@ export function missingOnbootFinding(
   // leftovers.ts reverts such a copy completely.
   if (detail.tags.includes(RETIRED_TAG)) return null;
   const key = copyName(current, guest.cluster);
-  const text = `${key} has onboot=0, but had onboot=1 before its last move; onboot=1 will be restored`;
+  const text = `${key} has onboot=0, but had onboot=1 before its last move; planned action: set onboot=1`;
   return restoreOnbootFinding(guest, current, text);
 }
 
@@ -81,7 +81,7 @@ export function withheldOnbootFinding(
       later: true,
     };
   if (record.onbootBefore === 'on')
-    return restoreOnbootFinding(guest, current, `${what}; onboot=1 will be restored`);
+    return restoreOnbootFinding(guest, current, `${what}; planned action: set onboot=1`);
   return {
     container: guest.name,
     text: `${what}. The previous value is unknown. To enable autostart, run \`${guestCommand(current, 'set', '--onboot 1')}\` on ${current.node}; to keep onboot=0, run \`proxwarden ack ${guest.name}\``,

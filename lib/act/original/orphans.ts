@@ -59,13 +59,13 @@ export function orphanFinding(
   if (problem !== null)
     return {
       container: guest.name,
-      text: `${text}; ProxWarden cannot stop it (orphans: ${policy}) because ${problem}; ${manual}`,
+      text: `${text}; ProxWarden does not stop it (orphans: ${policy}) because ${problem}; ${manual}`,
       act: null,
     };
-  const what = policy === 'stop' ? 'it will be stopped with lxc-stop' : `${node} will be rebooted`;
+  const what = policy === 'stop' ? 'stop it with lxc-stop' : `reboot ${node}`;
   return {
     container: guest.name,
-    text: `${text}; ${what}`,
+    text: `${text}; planned action: ${what}`,
     act: (c) =>
       runReconcileOperation(
         c,

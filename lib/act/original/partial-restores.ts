@@ -38,7 +38,7 @@ export function partialRestoreFinding(
     return { container: guest.name, text: `${what}; ${deletionAdvice(detail, isOwnVmid)}`, act: null };
   return {
     container: guest.name,
-    text: `${what}; it will be deleted`,
+    text: `${what}; planned action: delete it`,
     act: (context) =>
       runReconcileOperation(context, guest, `delete the partial restore ${key}`, () => [
         { name: 'delete', run: (c, r) => deletePartialRestore(c, r, remains, op) },
@@ -62,7 +62,7 @@ function placeholderFinding(
     );
   if (!isHalfRestored(detail)) return toFinding(deletionAdvice(detail, true));
   return {
-    ...toFinding('it will be marked as retired'),
+    ...toFinding('planned action: mark it as retired'),
     act: (context) =>
       runReconcileOperation(
         context,

@@ -33,7 +33,7 @@ export function reusableCopyFinding(
   const key = copyName(kept, guest.cluster);
   return {
     container: guest.name,
-    text: `${key} was restored by ${operation} but never started, and will be deleted (${why})`,
+    text: `${key} was restored by ${operation} but never started, and cannot be reused (${why}); planned action: delete it`,
     act: (context) =>
       runReconcileOperation(context, guest, `delete ${key}, which was never started`, () => [
         { name: 'remove copy', run: (c, r) => removeReusableCopy(c, r, kept) },

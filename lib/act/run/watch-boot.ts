@@ -41,7 +41,7 @@ export interface BootWatch {
   /** The guests that may have an older copy on the node. */
   readonly guests: readonly ProtectedGuest[];
   readonly mayCut: boolean;
-  /** The last daily check saw the node's start delay. Otherwise a silent node may have started its guests. */
+  /** The last daily check saw the node's start delay. Otherwise an unresponsive node may have started its guests. */
   readonly hasDelay: boolean;
 }
 
@@ -95,7 +95,7 @@ export async function watchBoot(context: ActContext, watch: BootWatch): Promise<
   const { clock } = runtime;
   const { place, api, mayCut, hasDelay } = watch;
   const names = listed(watch.guests.map(({ name }) => name));
-  const cutText = `; if that fails before ${place.node} starts its guests, it is powered off again (--keep-power prevents that)`;
+  const cutText = `; if that fails before ${place.node} starts its guests, the node is powered off again (--keep-power prevents that)`;
   note(
     context,
     `waiting for ${place.node} to boot, to set onboot=0 on the old copies of ${names}${mayCut ? cutText : ''}`,
