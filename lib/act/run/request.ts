@@ -120,8 +120,7 @@ function failbackRequest({ guest, home }: FailbackRoute): FailoverRequest {
 function withFailbackGate(decision: Decision, { wanted }: FailbackRoute): Decision {
   const gates = [...decision.gates, wanted];
   if (decision.kind !== 'blocked' && !wanted.ok) return stopAt(decision, 'blocked', wanted);
-  const why = decision.kind === 'failover' ? `${decision.why} (failback to the home node)` : decision.why;
-  return { ...decision, why, gates };
+  return { ...decision, gates };
 }
 
 interface Snapshot {
