@@ -6,7 +6,7 @@ import type { PveApi } from '../../pve/api.ts';
 import { BlockedError, FailedError } from '../../util/errors.ts';
 import type { OperationContext } from '../operation/steps.ts';
 
-/** The network cards that the restore has to replace. Throws BlockedError if a bridge can't be translated. */
+/** The network cards that the restore has to replace. Throws BlockedError if a bridge cannot be translated. */
 export async function replacedNets(
   { op, signal }: OperationContext,
   api: PveApi,

@@ -1,8 +1,7 @@
 /**
- * Keeps an original on a failed node stopped without an HA guard: a root shell on an online node writes `onboot: 0`
- * into its config, with a note of the old value (PROXMOX.md, “Keep a dead node’s container from starting”). An HA guard
- * would arm the watchdog of the recovered node. If the other of two nodes then failed, the recovered node would reset
- * itself.
+ * Keeps an original on a failed node stopped without an HA autostart block: a root shell on an online node writes
+ * `onboot: 0` into its config, with a note of the old value (docs/proxmox.md). An HA entry would arm the watchdog of
+ * the recovered node. If the other of two nodes then failed, the recovered node would reset itself.
  */
 import { configPath, guestLabel, isHaSidOf } from '../../model/cluster/guest-kind.ts';
 import { allCopies, copiesOf } from '../../decide/copies/find-copies.ts';
@@ -33,7 +32,7 @@ import { observeGuestFresh } from '../operation/observe-fresh.ts';
 type CopyLocation = Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>;
 type CallerContext = ActContext & { readonly op?: Operation };
 
-/** Journaled in place of the HA group or rule that binds an HA guard. */
+/** Journaled in place of the HA group or rule that binds an HA autostart block. */
 export const BLOCKED_BY_SHELL = 'onboot';
 
 const TRIES = 4;
@@ -47,7 +46,7 @@ interface OnbootConfig {
 
 /**
  * Clears onboot for an original whose node is proven powered off. The start gate reads it back. Returns a message, or
- * null if this is impossible and an HA guard is needed. Idempotent.
+ * null if this is impossible and an HA autostart block is needed. Idempotent.
  */
 export async function disableOnbootByShell(
   context: OperationContext,
@@ -58,7 +57,7 @@ export async function disableOnbootByShell(
   const { cluster, node } = original;
   if ((inventory.clusters[cluster]?.shell ?? null) === null || fencesOf(inventory, original).length === 0)
     return null;
-  // Keep an existing HA guard. An HA entry that is not ours rules this method out too.
+  // Keep an existing HA autostart block. An HA entry that is not ours rules this method out too.
   if ((await api.haResources({ signal })).some(({ sid }) => isHaSidOf(sid, original.vmid))) return null;
   const { guard } = op.data;
   if (guard !== null) op.data.guard = { ...guard, group: BLOCKED_BY_SHELL };
@@ -105,7 +104,7 @@ async function retryDroppedConnections<T>({ runtime }: CallerContext, work: () =
 
 /**
  * Whether the node is proven powered off. A node that may still be up would keep running its guests, and only an HA
- * guard would stop them when it becomes reachable again.
+ * autostart block would stop them when it becomes reachable again.
  */
 async function isPoweredOff(context: OperationContext, original: Copy): Promise<boolean> {
   const { guest, inventory, runtime, state } = context;

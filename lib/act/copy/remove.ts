@@ -18,7 +18,7 @@ import { isCopyOfOperation, readCopy, type AttemptCopy } from './restore-once.ts
 import { isTaskRunning } from './interrupted-restore.ts';
 import { runDiscardCommand } from './partial-copy.ts';
 import { keepAsPlaceholder } from './placeholder.ts';
-import { warning, type StepNote } from '../../model/step-note.ts';
+import { notedAs, warning, type StepNote } from '../../model/step-note.ts';
 import { markCopyRemoved } from '../../model/phase.ts';
 
 export interface CopyRemoval extends Pick<TaskRequest, 'endsWithNode'> {
@@ -38,12 +38,12 @@ export async function removeCopy(
   context: OperationContext,
   record: StepRecord,
   { copy, release, endsWithNode = false }: CopyRemoval,
-): Promise<string | null> {
+): Promise<StepNote | null> {
   const { cluster, node, vmid, type } = copy;
-  let instead: string | null = null;
-  const inspect = async (api: PveApi): Promise<string | null> => {
+  let instead: StepNote | null = null;
+  const inspect = async (api: PveApi): Promise<StepNote | null> => {
     const there = await readCopy(context, api, copy);
-    if (there === null) return `${guestLabel(copy)} does not exist`;
+    if (there === null) return { note: `${guestLabel(copy)} does not exist`, result: 'skipped' };
     return there.node === node
       ? release(there, api)
       : `${guestLabel(copy)} has moved to ${there.node} and is kept`;
@@ -58,7 +58,7 @@ export async function removeCopy(
       endsWithNode,
       async prepare(api) {
         instead = await inspect(api);
-        if (instead !== null) throw new BlockedError(instead);
+        if (instead !== null) throw new BlockedError(notedAs(instead).note);
       },
       // Neither `force` nor `purge` is set: the copy must be stopped, and jobs that name its vmid are the operator's.
       issue: (api) => api.destroy(node, vmid, { signal: context.signal }),
@@ -75,7 +75,7 @@ export async function removeUnstarted(
   record: StepRecord,
   copy: AttemptCopy,
   madeBy?: string,
-): Promise<string> {
+): Promise<StepNote> {
   const { op } = context;
   const name = guestLabel(copy);
   if (op.data.startAsked) throw new FailedError(`${name} is kept because its start was already requested`);

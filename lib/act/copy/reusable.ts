@@ -4,6 +4,7 @@
  * those that share this state reuse it.
  */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import type { StepNote } from '../../model/step-note.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
 import { parseLineage } from '../../model/copies/lineage.ts';
 import type { StepRecord } from '../../model/operation.ts';
@@ -136,7 +137,7 @@ export async function removeReusableCopy(
   context: OperationContext,
   record: StepRecord,
   kept: Copy,
-): Promise<string> {
+): Promise<StepNote> {
   const message = await removeUnstarted(context, record, kept, kept.operation ?? undefined);
   await forgetReusableCopy(context, kept);
   return message;

@@ -41,7 +41,7 @@ import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import { hasBegun, isPastSafeRollback } from '../../model/phase.ts';
 
-/** The steps before the copy is created, in order. `onProven` receives whether the source's node is fenced (P3). */
+/** The steps before the copy is created, in order. `onProven` receives whether the source's node is fenced. */
 function preparationSteps(
   action: FailoverAction,
   onProven: (isOff: boolean) => void = () => undefined,

@@ -23,7 +23,7 @@ import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { removeEach, type RemovalResult } from '../operation/batch-removal.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
-import type { StepNote } from '../../model/step-note.ts';
+import { notedAs, type StepNote } from '../../model/step-note.ts';
 
 interface CleanupStrategy {
   readonly reason: string;
@@ -122,6 +122,6 @@ async function deleteCopy(
     return gate?.evidence ?? entry?.stays ?? 'the copy no longer exists';
   };
   const stays = await removeCopy(context, record, { copy: old, release });
-  if (stays !== null) throw new BlockedError(stays);
+  if (stays !== null) throw new BlockedError(notedAs(stays).note);
   return `deleted ${copyName(old, guest.cluster)}`;
 }

@@ -50,7 +50,7 @@ export async function observeSideCopySource(
 }
 
 export interface SideCopyRequest {
-  /** The prefix of the error message: `dns can't be tested`, `dns gets no standby`. */
+  /** The prefix of the error message: `dns cannot be tested`, `cannot create a standby of dns`. */
   readonly refusal: string;
   /** The guest's entry as it applies to the copy. */
   readonly guest: ProtectedGuest;

@@ -14,7 +14,7 @@ interface ProgramExit {
   readonly stderr: string;
 }
 
-/** Why a check does not pass (null: it does), or why it can't be run this way. */
+/** Why a check does not pass (null: it does), or why it cannot be run this way. */
 export type CheckOutcome =
   | { readonly flaw: string | null; readonly isAgentSilent?: true }
   | { readonly unable: string };

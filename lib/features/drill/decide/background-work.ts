@@ -11,7 +11,7 @@ export interface BackgroundWorkInput {
   readonly state: Pick<State, 'paused' | 'maintenance'>;
   readonly observation: Observation;
   readonly decisions: readonly Decision[];
-  /** All operations that are under way. */
+  /** All operations that are in progress. */
   readonly running: readonly Operation[];
 }
 

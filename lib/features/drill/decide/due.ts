@@ -27,7 +27,7 @@ export interface DrillDueInput {
   readonly state: Pick<State, 'paused' | 'maintenance'>;
   readonly observation: Observation;
   readonly decisions: readonly Decision[];
-  /** All operations that are under way. */
+  /** All operations that are in progress. */
   readonly running: readonly Operation[];
   readonly drilled: ByName<DrillHistory>;
   /** By guest: when a test without a result was last started or found impossible. */

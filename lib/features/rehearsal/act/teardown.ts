@@ -282,7 +282,7 @@ async function endInterrupted(context: ActContext, op: Operation): Promise<Unfin
   return null;
 }
 
-/** A copy of the rehearsal that can't be deleted yet, since a backup has locked it; null: there is none. */
+/** A copy of the rehearsal that cannot be deleted yet because a backup has locked it; null: there is none. */
 async function lockedCopy(context: OperationContext): Promise<UnfinishedRehearsal | null> {
   const { cluster, vmids } = rehearsalDataOf(context.op);
   const { guests } = await (await quorateApi(context, cluster)).resources({ signal: context.signal });

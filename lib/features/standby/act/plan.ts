@@ -69,7 +69,7 @@ async function readTagObstacle({ apis, signal }: ActContext, cluster: string): P
     const access = await apis.get(cluster)?.inspect.tagAccess({ signal });
     return access === undefined ? null : tagObstacle(access);
   } catch (error) {
-    // If this can't be read, the restore will show what is refused.
+    // If this cannot be read, the restore will show what is refused.
     rethrowUnlessRequestFailed(error, signal);
     return null;
   }

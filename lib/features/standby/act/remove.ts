@@ -9,7 +9,7 @@ import { tasksSinceRestore } from '../../../pve/replies/guest.ts';
 import { removeCopy, type CopyRemoval } from '../../../act/copy/remove.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
 import type { OperationContext, Step } from '../../../act/operation/steps.ts';
-import type { StepNote } from '../../../model/step-note.ts';
+import { notedAs, type StepNote } from '../../../model/step-note.ts';
 
 /** The step that deletes a standby created by `operation`. Its note gives the result; a modified standby is kept. */
 export function standbyRemovalStep(
@@ -35,7 +35,7 @@ async function remove(
   };
   const instead = await removeCopy(context, record, { copy: standby, release, endsWithNode: true });
   if (instead === null) return `deleted ${name}`;
-  return found.isChanged ? { note: instead, result: 'kept' } : instead;
+  return found.isChanged ? { note: notedAs(instead).note, result: 'kept' } : instead;
 }
 
 /**

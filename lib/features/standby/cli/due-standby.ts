@@ -90,7 +90,7 @@ async function newestBackups(
       listBackupsViaNodes(api, nodes, storage, signal).then(
         ({ listed }) => listed,
         (error: unknown) => {
-          // `doctor` and the next failover report a storage that can't be read.
+          // `doctor` and the next failover report a storage that cannot be read.
           rethrowUnlessRequestFailed(error, signal);
           return [];
         },
