@@ -8,6 +8,7 @@ import type { RemovalResult } from '../../lib/act/operation/batch-removal.ts';
 import { formatBackupNotes, parseBackupNotes } from '../../lib/decide/backups/notes.ts';
 import { BlockedError, PveError } from '../../lib/util/errors.ts';
 import type { BackupView } from '../../lib/model/cluster/storage.ts';
+import { taskName } from '../../lib/model/operation.ts';
 import { MINUTE, NOW } from '../decide/parts.ts';
 import { ActBench, SPEC } from './bench.ts';
 import { refusal } from './cluster.ts';
@@ -209,4 +210,14 @@ test('nothing is pruned while it is not clear which copy is the current one', as
   b.pve.cut('pve2');
   const found = await b.run(listGuestBackups(b.context, b.guest));
   assert.throws(() => planPrune(b.context, b.guest, found, KEEP), BlockedError);
+});
+
+test("the removal of a VM's backup is journaled as a task of a VM", async (t) => {
+  const b = await withThree(t);
+  const found = await b.run(listGuestBackups(b.context, b.guest));
+  const plan = planPrune(b.context, b.guest, found, KEEP);
+  await b.run(pruneNow(b.context, b.guest, { ...found, current: { ...found.current, type: 'qemu' } }, plan));
+  const task = b.context.operations.list().operations.at(-1)?.steps[0]?.task;
+  assert.ok(task != null);
+  assert.match(taskName(task), /^imgdel of VM 101 /);
 });
