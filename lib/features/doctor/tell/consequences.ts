@@ -163,7 +163,7 @@ function outcomeText(group: readonly Consequence[], now: number): string {
   const first = consequence.restarts ? 'would be restarted in place once; if that fails, ' : '';
   switch (consequence.outcome) {
     case 'automatic':
-      return `${first}automatic: ${actionText(actions, now)}`;
+      return `automatic: ${first}${actionText(actions, now)}`;
     case 'by-hand':
       return `${first}would wait for you because ${blockReason(consequence)}; after ${consequence.needsConfirmation ? 'your confirmation' : 'your command'}, ${actionText(actions, now)}`;
     case 'blocked':
