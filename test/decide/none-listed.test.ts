@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { noBackupsAdvice } from '../../lib/features/doctor/decide/empty-list-advice.ts';
+import { noBackupsAdvice } from '../../lib/features/doctor/decide/backups/empty-list-advice.ts';
 
 test('a backup server that lists none may have those of another of its users', () => {
   const storage = {

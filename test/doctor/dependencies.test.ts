@@ -1,7 +1,7 @@
 /** Tests how dependencies are located, and what `audit` makes of them. The scenarios `depends-*` compare that with what happens. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { locate } from '../../lib/features/doctor/decide/locate.ts';
+import { locate } from '../../lib/features/doctor/decide/dependencies/locate.ts';
 import { FAULTS } from './faults.ts';
 import { visit, type Visit } from './clinic.ts';
 

@@ -1,7 +1,7 @@
 /** Plants nothing, then one fault after the other, and then all of them together: doctor has to find each, and must not invent any. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { BOOT_RISKS } from '../../lib/features/doctor/decide/boot-hold.ts';
+import { BOOT_RISKS } from '../../lib/features/doctor/decide/cluster/boot-hold.ts';
 import { FINDINGS, type FindingId } from '../../lib/features/doctor/decide/facts.ts';
 import { doctorReport } from '../../lib/features/doctor/tell/doctor.ts';
 import { visit, type Visit } from './clinic.ts';

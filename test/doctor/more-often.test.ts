@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { retainingRules } from '../../lib/decide/backups/prune.ts';
-import { maxRetainedCount, retentionFor } from '../../lib/features/doctor/decide/retention.ts';
-import { runsOfWeek } from '../../lib/features/doctor/decide/schedule.ts';
+import { maxRetainedCount, retentionFor } from '../../lib/features/doctor/decide/backups/retention.ts';
+import { runsOfWeek } from '../../lib/features/doctor/decide/backups/schedule.ts';
 import type { DoctorFinding } from '../../lib/features/doctor/decide/facts.ts';
 import type { RetentionPolicy } from '../../lib/model/inventory/inventory.ts';
 import { parseBackupResults } from '../../lib/features/doctor/observe/backup-results.ts';

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import type { FailureScenario } from '../../lib/features/doctor/decide/consequences.ts';
+import type { FailureScenario } from '../../lib/features/doctor/decide/predictions/consequences.ts';
 import { predictionRows } from '../../lib/features/doctor/tell/consequences.ts';
 import { healthyInventory, healthyWorld, visit, type Patient } from './clinic.ts';
 import { tried, unplugged, yaml } from './plants.ts';

@@ -1,7 +1,7 @@
 /** Tests that two nodes get advice for a third vote, with commands that fit them, and that other clusters get none. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { qdeviceRecipe } from '../../lib/features/doctor/decide/qdevice.ts';
+import { qdeviceRecipe } from '../../lib/features/doctor/decide/cluster/qdevice.ts';
 import { visit } from './clinic.ts';
 import { small } from './plants.ts';
 

@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import type { FailureScenario } from '../../lib/features/doctor/decide/consequences.ts';
-import { simulateNodeFailure } from '../../lib/features/doctor/decide/simulate.ts';
+import type { FailureScenario } from '../../lib/features/doctor/decide/predictions/consequences.ts';
+import { simulateNodeFailure } from '../../lib/features/doctor/decide/predictions/simulate.ts';
 import { decide } from '../../lib/decide/decide.ts';
 import type { Decision } from '../../lib/model/decision.ts';
 import { healthyInventory, healthyWorld, visit, type Aftermath, type Patient } from './clinic.ts';

@@ -1,10 +1,10 @@
 /**
  * Measures in the lab how long two copies of a container run together at most, for each setup, and compares that with doctor's
- * figure (lib/features/doctor/decide/split-brain-exposure.ts). Events come at the worst moment: right after a run has looked.
+ * figure (lib/features/doctor/decide/guests/split-brain-exposure.ts). Events come at the worst moment: right after a run has looked.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { reactionMs } from '../../lib/features/doctor/decide/split-brain-exposure.ts';
+import { reactionMs } from '../../lib/features/doctor/decide/guests/split-brain-exposure.ts';
 import { Stage } from './harness/stage.ts';
 import { carryOut } from './harness/steps.ts';
 import { WorldFile } from './harness/world.ts';

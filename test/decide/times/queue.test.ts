@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { estimateRecoveryTimes, type QueuedFailover } from '../../../lib/features/doctor/decide/queue.ts';
+import {
+  estimateRecoveryTimes,
+  type QueuedFailover,
+} from '../../../lib/features/doctor/decide/predictions/queue.ts';
 import type { Limits } from '../../../lib/model/inventory/inventory.ts';
 
 const MINUTE = 60_000;

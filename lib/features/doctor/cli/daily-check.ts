@@ -2,7 +2,7 @@
 import type { RunResult } from '../../../act/check-and-failover.ts';
 import { releaseBackups } from '../../../act/backup/release.ts';
 import { earlyWarnings } from '../decide/early-warnings.ts';
-import { withoutSuspensions } from '../decide/consequences.ts';
+import { withoutSuspensions } from '../decide/predictions/consequences.ts';
 import { buildDoctorContext } from '../decide/context.ts';
 import { messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
 import { runDiagnosis } from './diagnose.ts';

@@ -1,8 +1,8 @@
 /** The input and output of `doctor`, as plain read-only data. Times are epoch milliseconds. */
 import type { Replica } from '../../../model/cluster/replication.ts';
 import type { VoteFacts } from '../../../decide/nodes/quorum-without.ts';
-import type { BackupDirectory } from './shared-backup-directory.ts';
-import type { NetworkFacts } from './locate.ts';
+import type { BackupDirectory } from './backups/shared-backup-directory.ts';
+import type { NetworkFacts } from './dependencies/locate.ts';
 import type { TagAccess } from '../../../model/cluster/tag-access.ts';
 import type { FileSystemSupport } from '../../../state/directory/file-system.ts';
 import type { DrillHistory } from '../../../model/copies/drill.ts';

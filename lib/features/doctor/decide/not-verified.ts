@@ -1,7 +1,7 @@
 /** Lists what a prediction relies on and could not be checked. These entries never change an exit code. Pure. */
 import { unverifiedKeys } from '../../../decide/target/unverified-keys.ts';
 import type { DoctorContext } from './context.ts';
-import { configsOf } from './restores.ts';
+import { configsOf } from './guests/restores.ts';
 
 export interface NotVerified {
   readonly cluster: string;

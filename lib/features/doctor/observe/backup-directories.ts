@@ -1,5 +1,5 @@
 /** Reads where a cluster's guests are backed up, to compare that with other clusters. */
-import type { BackupDirectory } from '../decide/shared-backup-directory.ts';
+import type { BackupDirectory } from '../decide/backups/shared-backup-directory.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import { roleOf } from '../../../model/copies/guest-role.ts';
 import type { PveReads } from '../../../pve/api.ts';

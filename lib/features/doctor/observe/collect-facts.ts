@@ -17,7 +17,7 @@ import { clusterView } from '../../../observe/view.ts';
 import { verifyStorageAccess } from './storage-access.ts';
 import { lastBackupResults, withUnpackedSizes } from './backup-results.ts';
 import { readRoutes, readRunningGuests } from './network.ts';
-import { dependenciesOf } from '../decide/dependencies.ts';
+import { dependenciesOf } from '../decide/dependencies/dependencies.ts';
 import { checkRootShells } from './shells.ts';
 import { readQdeviceByNode, summarizeQdevice } from './qdevice.ts';
 import { tryReadCertificate } from './certificate.ts';

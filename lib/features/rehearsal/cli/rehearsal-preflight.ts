@@ -1,8 +1,8 @@
 /** Predicts, like `doctor`, whether a rehearsal can end well, before any guest is shut down for it. */
 import type { NodeRef } from '../../../act/fence/confirm.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
-import { survivorWithout } from '../../doctor/decide/surviving-node.ts';
-import { predictConsequences } from '../../doctor/decide/consequences.ts';
+import { survivorWithout } from '../../doctor/decide/predictions/surviving-node.ts';
+import { predictConsequences } from '../../doctor/decide/predictions/consequences.ts';
 import { quorateWithout } from '../../../decide/nodes/quorum-without.ts';
 import { fenceFingerprint } from '../../../decide/nodes/verified-fences.ts';
 import { BlockedError } from '../../../util/errors.ts';

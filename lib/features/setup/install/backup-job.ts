@@ -3,8 +3,8 @@
  */
 import { extendJob } from '../../../decide/backups/job-coverage.ts';
 import { parseBackupNotes } from '../../../decide/backups/notes.ts';
-import { maxRetainedCount, retentionPolicyOf, retentionText } from '../../doctor/decide/retention.ts';
-import { longestScheduleGap } from '../../doctor/decide/schedule.ts';
+import { maxRetainedCount, retentionPolicyOf, retentionText } from '../../doctor/decide/backups/retention.ts';
+import { longestScheduleGap } from '../../doctor/decide/backups/schedule.ts';
 import type { ProtectedGuest, RetentionPolicy } from '../../../model/inventory/inventory.ts';
 import type {
   BackupJob,

@@ -4,7 +4,7 @@ import {
   conflictsOf,
   conflictText,
   type BackupDirectory,
-} from '../../../doctor/decide/shared-backup-directory.ts';
+} from '../../../doctor/decide/backups/shared-backup-directory.ts';
 import { macMismatch } from '../../../../decide/backups/identity.ts';
 import {
   InputError,

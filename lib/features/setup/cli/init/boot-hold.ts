@@ -1,5 +1,5 @@
 /** `init --boot-hold`, and the offer of the boot hold in a first `init`. */
-import { BOOT_RISKS } from '../../../doctor/decide/boot-hold.ts';
+import { BOOT_RISKS } from '../../../doctor/decide/cluster/boot-hold.ts';
 import type { DoctorFinding } from '../../../doctor/decide/facts.ts';
 import { EXIT, type ExitCode } from '../../../../util/errors.ts';
 import { HOLD_SECONDS } from '../../../../model/cluster/boot-hold.ts';

@@ -1,0 +1,286 @@
+/** Checks that each guest has a usable backup, and a job that keeps creating new ones. Pure. */
+import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
+import type { BackupJob, Retention } from '../../../../model/cluster/storage.ts';
+import { noBackupsAdvice } from './empty-list-advice.ts';
+import { excludedDataPaths, backupListProblem } from '../../../../decide/backups/fresh-backup.ts';
+import { findUncoveredCopies, type UncoveredCopy } from '../../../../decide/backups/job-coverage.ts';
+import { passthroughDisks } from './passthrough-disks.ts';
+import { formatDuration } from '../../../../util/units.ts';
+import type { DoctorFacts, DoctorFinding, Subject } from '../facts.ts';
+import { finding, type ClusterContext, type GuestContext, type DoctorContext } from '../context.ts';
+import { longestScheduleGap } from './schedule.ts';
+import { listed } from '../../../../util/text.ts';
+
+export function checkBackups(context: DoctorContext): DoctorFinding[] {
+  return context.clusters.flatMap((cluster) => {
+    if (cluster.view === null) return [];
+    const there = cluster.containers.filter((c) => c.isProtected && c.at !== null);
+    const copies = there.flatMap(({ guest, at }) => (at === null ? [] : [{ guest, copy: at }]));
+    const gaps = findUncoveredCopies(copies, cluster.facts.jobs ?? []);
+    return there.flatMap((guestContext) => {
+      const { name, backup } = guestContext.guest;
+      const about: Subject = { cluster: cluster.name, kind: 'container', name };
+      // A local storage is listed on one node only, and its problems are reported for the storage.
+      const local = cluster.view?.storages.some(
+        (s) => s.storage === backup.storage && s.node === guestContext.at?.node && !s.shared,
+      );
+      const passed = checkPassthroughDisks(guestContext, about);
+      // The usual advice, to back up the guest, would copy the passthrough disks.
+      if (passed.length > 0 && guestContext.backups.length === 0)
+        return passed.map((found) => ({
+          ...found,
+          level: 'fail' as const,
+          text: `the guest has no backup, and ${found.text}`,
+        }));
+      return [
+        ...passed,
+        ...(local === true ? [] : checkNewestBackup(guestContext, context.facts, about)),
+        ...checkDamagedBackups(guestContext, about),
+        ...checkExcludedPaths(cluster, guestContext, about),
+        ...checkBackupJobs(cluster, guestContext, about, gaps.get(name)),
+      ];
+    });
+  });
+}
+
+function checkPassthroughDisks({ at, detail }: GuestContext, about: Subject): DoctorFinding[] {
+  const disks = at === null || detail === null ? null : passthroughDisks(at.vmid, detail.config.mounts);
+  if (disks === null) return [];
+  const text = `a backup would include the full contents of its passed-through disks: ${disks.names}`;
+  return [
+    finding(
+      'backup-passed-disk',
+      about,
+      text,
+      `exclude the disks; on ${at?.node ?? ''}, run:`,
+      disks.commands,
+    ),
+  ];
+}
+
+/** The newest backup, as a failover would choose it. */
+function checkNewestBackup(
+  { guest, at, backups, choice }: GuestContext,
+  { at: now, observation }: DoctorFacts,
+  about: Subject,
+): DoctorFinding[] {
+  if (choice === null || choice.chosen !== null) return [];
+  const { name, backup } = guest;
+  const make = [`proxwarden backup ${name}`];
+  const unread = at === null ? null : backupListProblem(observation, guest, at);
+  if (unread !== null)
+    return [
+      finding(
+        'backup-unusable',
+        about,
+        `cannot list the backups: ${unread}`,
+        `check storage ${backup.storage}; without the list, no guest can be restored after a node failure`,
+      ),
+    ];
+  if (choice.tooOld !== null)
+    return [
+      finding(
+        'backup-old',
+        about,
+        `the newest usable backup is ${formatDuration(now - choice.tooOld.at)} old, and backup.maxAge is ${formatDuration(backup.maxAgeMs)}`,
+        'check the backup job, and create a backup now:',
+        make,
+      ),
+    ];
+  if (backups.length === 0)
+    return [
+      finding(
+        'backup-missing',
+        about,
+        `there is no backup of ${guestLabel(at ?? guest)} on ${backup.storage}`,
+        noBackupsAdvice(observation.clusters[at?.cluster ?? guest.cluster], backup.storage),
+        make,
+      ),
+    ];
+  const reasons = choice.rejected.slice(0, 3).map((r) => `${r.what}: ${r.why}`);
+  return [
+    finding(
+      'backup-unusable',
+      about,
+      `no backup on ${backup.storage} is usable (${backups.length} found): ${reasons.join('; ')}`,
+      'fix the cause, then create a new backup:',
+      make,
+    ),
+  ];
+}
+
+/** Reports paths excluded from backups. A failed node is unreadable, so its containers recover without them. */
+function checkExcludedPaths(
+  { view }: ClusterContext,
+  { guest, at }: GuestContext,
+  about: Subject,
+): DoctorFinding[] {
+  const paths = view === null || at === null ? [] : excludedDataPaths(view, at.node);
+  if (paths.length === 0 || guest.failover.acceptLoss.includes('exclude-path')) return [];
+  return [
+    finding(
+      'backup-leaves-out',
+      about,
+      `/etc/vzdump.conf on ${at?.node ?? ''} excludes ${listed(paths)} from every backup, so a copy would lack that data`,
+      'edit exclude-path in that file and create a new backup, or accept the loss with failover.acceptLoss: [exclude-path]',
+    ),
+  ];
+}
+
+/** Reports backups with problems that the backup list does not show. */
+function checkDamagedBackups(
+  { guest: { name }, backups, choice }: GuestContext,
+  about: Subject,
+): DoctorFinding[] {
+  const broken = backups.filter((b) => b.damaged !== null).map((b) => b.volid);
+  return [
+    ...(broken.length === 0
+      ? []
+      : [
+          finding(
+            'backup-damaged',
+            about,
+            `restores from ${listed(broken)} failed partway, so failovers no longer use ${broken.length === 1 ? 'this backup' : 'these backups'}`,
+            'check the backup storage, then delete the damaged backups:',
+            broken.map((volid) => `pvesm free ${volid}`),
+          ),
+        ]),
+    ...(choice?.chosen == null || choice.doubt === null
+      ? []
+      : [
+          finding(
+            'backup-small',
+            about,
+            `a failover would use ${choice.chosen.volid}, but ${choice.doubt}`,
+            'read the log of the job that created this backup, and create a new one:',
+            [`proxwarden backup ${name}`],
+          ),
+        ]),
+  ];
+}
+
+function checkBackupJobs(
+  { facts }: ClusterContext,
+  { guest, at }: GuestContext,
+  about: Subject,
+  gap: UncoveredCopy | undefined,
+): DoctorFinding[] {
+  if (facts.jobs === null || at === null) return [];
+  const { backup } = guest;
+  const covering = facts.jobs.filter((job) => job.guests.includes(at.vmid));
+  const enabled = covering.filter((job) => job.enabled);
+  const fix = 'Datacenter → Backup';
+  if (enabled.length === 0 && covering.length === 0 && gap !== undefined)
+    return [
+      finding('backup-job-missing', about, gap.what, `add the guest to that job (${fix}), or run:`, [
+        gap.command,
+      ]),
+    ];
+  if (enabled.length === 0)
+    return covering.length > 0
+      ? [
+          finding(
+            'backup-job-disabled',
+            about,
+            `the guest's backup job (${listed(jobIds(covering))}) is disabled`,
+            `enable the job (${fix})`,
+          ),
+        ]
+      : [
+          finding(
+            'backup-job-missing',
+            about,
+            'no backup job includes the guest',
+            `add the guest to a job that writes to ${backup.storage} (${fix}), or create a job with:`,
+            ['proxwarden init'],
+          ),
+        ];
+  const onStorage = enabled.filter((job) => job.storage === backup.storage);
+  if (onStorage.length === 0)
+    return [
+      finding(
+        'backup-job-elsewhere',
+        about,
+        `the backup job (${listed(enabled.map((j) => `${j.id} to ${j.storage ?? 'a directory'}`))}) does not write to ${backup.storage}, the storage that a failover restores from`,
+        `set backup.storage to the job's storage, or change the job to write to ${backup.storage}`,
+      ),
+    ];
+  return [
+    ...checkFrequency(onStorage, backup.maxAgeMs, about),
+    ...checkRetention(facts.storages ?? [], onStorage, about),
+    ...checkJobSelection(onStorage, about),
+  ];
+}
+
+function jobIds(jobs: readonly BackupJob[]): string[] {
+  return jobs.map((job) => job.id);
+}
+
+/** If there are several jobs, the most frequent one counts. */
+function checkFrequency(jobs: readonly BackupJob[], maxAgeMs: number, about: Subject): DoctorFinding[] {
+  const gaps = jobs.map((job) => (job.schedule === null ? null : longestScheduleGap(job.schedule)));
+  const known = gaps.filter((gap) => gap !== null);
+  if (known.length < gaps.length || known.length === 0) return [];
+  const best = Math.min(...known);
+  return best <= maxAgeMs
+    ? []
+    : [
+        finding(
+          'backup-job-rare',
+          about,
+          `the backup job (${listed(jobs.map((j) => `${j.id}, ${j.schedule ?? ''}`))}) leaves up to ${formatDuration(best)} between backups; a failover would be blocked whenever the newest is older than backup.maxAge (${formatDuration(maxAgeMs)})`,
+          'run the job more often, or raise backup.maxAge',
+        ),
+      ];
+}
+
+function checkRetention(
+  storages: readonly { readonly storage: string; readonly retention: Retention }[],
+  jobs: readonly BackupJob[],
+  about: Subject,
+): DoctorFinding[] {
+  const strict = jobs.filter((job) => {
+    const rules = job.retention ?? storages.find((s) => s.storage === job.storage)?.retention ?? {};
+    return retainedCount(rules) === 1;
+  });
+  if (strict.length === 0) return [];
+  return [
+    finding(
+      'backup-job-prunes',
+      about,
+      `the backup job (${listed(jobIds(strict))}) keeps only one backup, so a bad backup would replace the last good one`,
+      'set the retention of the job or its storage to at least two backups',
+    ),
+  ];
+}
+
+/** The minimum number of backups retained; null: all are retained, or no rule is set. */
+function retainedCount(rules: Retention): number | null {
+  if (rules['keep-all'] === 1) return null;
+  const counts = Object.entries(rules).flatMap(([name, count]) => (name === 'keep-all' ? [] : [count]));
+  const sum = counts.reduce((total, count) => total + count, 0);
+  return sum === 0 ? null : sum;
+}
+
+function checkJobSelection(jobs: readonly BackupJob[], about: Subject): DoctorFinding[] {
+  const limited = jobs.find((job) => job.node !== undefined);
+  if (limited !== undefined && jobs.every((job) => job.byVmid || job.node !== undefined))
+    return [
+      finding(
+        'backup-job-not-copies',
+        about,
+        `the backup job (${limited.id}) runs only on ${limited.node ?? ''}, so it would not back up a copy on another node`,
+        'use a job for all guests on all nodes, or run the command that ProxWarden reports after the failover',
+      ),
+    ];
+  return jobs.every((job) => job.byVmid)
+    ? [
+        finding(
+          'backup-job-not-copies',
+          about,
+          `the backup job (${listed(jobIds(jobs))}) selects guests by vmid, so it would not back up a copy with a new vmid`,
+          'use a job for all guests, or a job for a pool and add the copy to that pool after a failover',
+        ),
+      ]
+    : [];
+}

@@ -1,0 +1,100 @@
+/**
+ * Finds clusters or stand-alone nodes that write backups of the same vmid into one directory. Proxmox VE prunes by
+ * vmid, so each would delete the other's backups. Pure.
+ */
+import type { GuestKind } from '../../../../model/cluster/guest-kind.ts';
+import type { BackupView, StorageDefinition } from '../../../../model/cluster/storage.ts';
+import { archiveOf } from '../../../../model/cluster/volid.ts';
+import { listed } from '../../../../util/text.ts';
+
+/** A backup storage as one cluster uses it. */
+export interface BackupDirectory {
+  readonly cluster: string;
+  readonly storage: StorageDefinition;
+  /** The guests that are backed up to this storage. */
+  readonly guests: readonly { readonly vmid: number; readonly type: GuestKind }[];
+  /** The ids of the jobs that write there. */
+  readonly jobs: readonly string[];
+  readonly backups: readonly BackupView[];
+}
+
+export interface DirectoryConflict {
+  readonly other: BackupDirectory;
+  readonly vmids: readonly number[];
+}
+
+export function conflictsOf(own: BackupDirectory, all: readonly BackupDirectory[]): DirectoryConflict[] {
+  return all.flatMap((other) => {
+    const vmids = own.guests
+      .filter(({ vmid, type }) => other.guests.some((guest) => guest.vmid === vmid && guest.type === type))
+      .map(({ vmid }) => vmid);
+    return other.cluster !== own.cluster && vmids.length > 0 && isSameDirectory(own, other)
+      ? [{ other, vmids }]
+      : [];
+  });
+}
+
+/** One server may have several names, and one share several mount points. The content, if any, decides then. */
+function isSameDirectory(a: BackupDirectory, b: BackupDirectory): boolean {
+  const [location, other] = [a.storage.location, b.storage.location];
+  const isSamePath = location.directory === other.directory;
+  if (location.server !== undefined && location.server === other.server) return isSamePath;
+  if (a.backups.length + b.backups.length === 0) return isSamePath && a.storage.shared && b.storage.shared;
+  const key = ({ volid, size }: BackupView): string => `${archiveOf(volid)} ${size}`;
+  const archives = new Set(a.backups.map(key));
+  return b.backups.some((backup) => archives.has(key(backup)));
+}
+
+export function conflictText({ cluster }: BackupDirectory, conflicts: readonly DirectoryConflict[]): string {
+  const vmids = [...new Set(conflicts.flatMap((conflict) => conflict.vmids))].map(String);
+  const clusters = listed([cluster, ...new Set(conflicts.map(({ other }) => other.cluster))]);
+  return `${clusters} use the same backup directory and the same vmids (${listed(vmids, 10)}). Proxmox VE prunes by vmid, so they delete each other's backups`;
+}
+
+/** The id of a cluster's dedicated storage. */
+export function dedicatedStorageId({
+  cluster,
+  storage,
+}: Pick<BackupDirectory, 'cluster' | 'storage'>): string {
+  return `${storage.storage}-${cluster}`;
+}
+
+/** The commands that add the storage `id` on a node: the subdirectory or namespace `name` of `storage`. */
+export function addStorageCommands(storage: StorageDefinition, id: string, name: string): string[] {
+  const { server = '', path = '', mountPoint, pbs, directory } = storage.location;
+  if (pbs === undefined) {
+    const mounted = mountPoint === undefined ? '' : ` --is_mountpoint ${mountPoint}`;
+    return [`pvesm add dir ${id} --path ${path}/${name} --content backup --shared 1${mounted}`];
+  }
+  const key = storage.encryptionKey === null ? undefined : `/etc/pve/priv/storage/${storage.storage}.enc`;
+  const options = Object.entries({
+    server,
+    ...pbs,
+    namespace: namespaceOf(directory, name),
+    'encryption-key': key,
+  }).flatMap(([option, value]) => (value === undefined ? [] : [`--${option} ${shellQuote(value)}`]));
+  // Without a value, pvesm asks for the password.
+  return [`pvesm add pbs ${id} ${options.join(' ')} --password`];
+}
+
+/** The command that creates the namespace `name` on a Proxmox Backup Server. Directories are created automatically. */
+export function createNamespaceCommands({ location }: StorageDefinition, name: string): string[] {
+  const { server = '', pbs, directory } = location;
+  if (pbs === undefined) return [];
+  const host = server.includes(':') ? `[${server}]` : server;
+  const repository = [`root@pam@${host}`, ...(pbs.port === undefined ? [] : [pbs.port]), pbs.datastore].join(
+    ':',
+  );
+  return [
+    `proxmox-backup-client namespace create ${namespaceOf(directory, name)} --repository ${shellQuote(repository)}`,
+  ];
+}
+
+/** Nested in the current namespace, so that its privileges apply. */
+function namespaceOf(directory: string, name: string): string {
+  return [...directory.split('/').slice(1), name].join('/');
+}
+
+function shellQuote(word: string): string {
+  return /^[\w@:./-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
+}

@@ -1,0 +1,85 @@
+/** States the risk that a node boots with outdated configs and starts originals, and offers the boot hold. Pure. */
+import { listed } from '../../../../util/text.ts';
+import type { DoctorFinding, FindingId, Subject } from '../facts.ts';
+import { finding, type ClusterContext, type GuestContext, type DoctorContext } from '../context.ts';
+
+/** These are all notes: failovers and exit codes don't depend on the boot hold. */
+export const BOOT_RISKS: readonly FindingId[] = ['boot-hold-missing', 'boot-hold-unverified', 'boot-qdevice'];
+
+const RISK =
+  'a node that missed a failover and boots before the others would start its originals while their copies run (split-brain)';
+
+export function checkBootHold({ clusters }: DoctorContext): DoctorFinding[] {
+  return clusters.flatMap((cluster) =>
+    cluster.containers.some((context) => startsAtBoot(cluster, context))
+      ? [...checkMissingHold(cluster), ...checkQDeviceBoot(cluster)]
+      : [],
+  );
+}
+
+/** Whether the guest's original can start beside its copy when its node boots with outdated configs. */
+export function hasBootRisk(cluster: ClusterContext, context: GuestContext): boolean {
+  return (
+    startsAtBoot(cluster, context) && (hasQDevice(cluster) || hasBootHold(cluster, context.at?.node) !== true)
+  );
+}
+
+function startsAtBoot({ view }: ClusterContext, { isProtected, guest, detail }: GuestContext): boolean {
+  const isClustered = view !== null && !view.standalone && view.nodes.length > 1;
+  return isClustered && isProtected && guest.failover.autostart !== 'proxwarden' && detail?.onboot !== false;
+}
+
+/** Undefined: not checked through a root shell. */
+function hasBootHold({ facts }: ClusterContext, node: string | undefined): boolean | undefined {
+  return facts.shells?.find((shell) => shell.node === node)?.hasHold;
+}
+
+function hasQDevice({ facts: { qdevice } }: ClusterContext): boolean {
+  return qdevice !== null && qdevice !== 'unread';
+}
+
+function checkMissingHold(cluster: ClusterContext): DoctorFinding[] {
+  const { name, isOnly, view, config } = cluster;
+  const nodes = (state: boolean | undefined): string[] =>
+    (view?.nodes ?? []).flatMap((node) => (hasBootHold(cluster, node.name) === state ? [node.name] : []));
+  const [missing, unverified] = [nodes(false), nodes(undefined)];
+  const command = `proxwarden init --boot-hold${isOnly ? '' : ` --cluster ${name}`}`;
+  const found: DoctorFinding[] = [];
+  if (missing.length > 0)
+    found.push(
+      finding(
+        'boot-hold-missing',
+        clusterSubject(cluster),
+        `the boot hold is not installed on ${listed(missing)}: ${RISK}`,
+        'install it through the root shell:',
+        [command],
+      ),
+    );
+  if (unverified.length > 0)
+    found.push(
+      finding(
+        'boot-hold-unverified',
+        clusterSubject(cluster),
+        `cannot verify the boot hold on ${listed(unverified)} because ${config.shell === null ? 'an API token cannot read its file' : 'the root shell does not respond'}. Without the boot hold, ${RISK}`,
+        'if it is not installed, print the command to paste on each node:',
+        [`${command} --print`],
+      ),
+    );
+  return found;
+}
+
+function checkQDeviceBoot(cluster: ClusterContext): DoctorFinding[] {
+  if (!hasQDevice(cluster)) return [];
+  return [
+    finding(
+      'boot-qdevice',
+      clusterSubject(cluster),
+      'with the QDevice, a node that missed a failover can reach quorum alone and start its originals with old data. The boot hold does not prevent that',
+      'keep a failed node powered off unless the other node is online',
+    ),
+  ];
+}
+
+function clusterSubject({ name }: ClusterContext): Subject {
+  return { cluster: name, kind: 'cluster', name };
+}

@@ -1,0 +1,227 @@
+/** Checks that the API endpoints respond, belong to this cluster, and present an accepted certificate. Pure. */
+import { formatDuration } from '../../../../util/units.ts';
+import type { Tls } from '../../../../model/inventory/references.ts';
+import type { CertificateFacts, EndpointFacts, DoctorFinding, Subject } from '../facts.ts';
+import { finding, type ClusterContext, type DoctorContext } from '../context.ts';
+import { isEndpointOfNode } from '../../../../model/cluster/node-key.ts';
+import { offlineNodes } from '../predictions/simulate.ts';
+import { listed } from '../../../../util/text.ts';
+
+const DAY_MS = 86_400_000;
+/**
+ * Proxmox VE renews its certificates automatically two weeks before they expire. If less time than this is left, the
+ * renewal has failed.
+ */
+const RENEWAL_OVERDUE_MS = 10 * DAY_MS;
+/** If the certificate itself is pinned, the warning must come before the renewal. */
+const PINNED_WARNING_MS = 30 * DAY_MS;
+
+export function checkEndpoints(context: DoctorContext): DoctorFinding[] {
+  return context.clusters.flatMap((cluster) => [
+    ...cluster.facts.endpoints.flatMap((endpoint) => [
+      ...checkResponse(context, cluster, endpoint),
+      ...checkCertificate(cluster, endpoint, context.facts.at),
+    ]),
+    ...checkPinning(cluster),
+    ...checkRedundancy(cluster),
+  ]);
+}
+
+function endpointSubject(cluster: ClusterContext, { endpoint }: Pick<EndpointFacts, 'endpoint'>): Subject {
+  return { cluster: cluster.name, kind: 'endpoint', name: endpoint };
+}
+
+function checkResponse(
+  context: DoctorContext,
+  cluster: ClusterContext,
+  endpoint: EndpointFacts,
+): DoctorFinding[] {
+  const about = endpointSubject(cluster, endpoint);
+  if (cluster.facts.credentialProblem !== null) return [];
+  if (!endpoint.ok) {
+    if (endpoint.failure === 'auth' || (endpoint.failure === 'tls' && couldShareCertificate(cluster)))
+      return [];
+    if (endpoint.failure !== 'tls' && isOfFailedNode(context, cluster, endpoint)) return [];
+    const error = endpoint.error ?? 'no response';
+    return endpoint.failure === 'tls'
+      ? [
+          finding(
+            'tls-mismatch',
+            about,
+            error,
+            'compare the fingerprint or CA with the inventory; on that node, run:',
+            ['pvenode cert info'],
+          ),
+        ]
+      : [
+          {
+            ...finding(
+              'endpoint-silent',
+              about,
+              error,
+              'correct api.endpoints, or make the node reachable from the ProxWarden host (port 8006)',
+            ),
+            level: cluster.facts.endpoints.some((e) => e.ok) ? 'warn' : 'fail',
+          },
+        ];
+  }
+  const view = cluster.view?.endpoints.find((e) => e.endpoint === endpoint.endpoint);
+  const known = cluster.facts.nodes.map((n) => n.name);
+  if (endpoint.node !== null && known.length > 0 && !known.includes(endpoint.node))
+    return [
+      finding(
+        'endpoint-foreign',
+        about,
+        `the endpoint is ${endpoint.node}, which is not a node of ${cluster.name} (${listed(known)})`,
+        'use a separate inventory file for each cluster and each stand-alone node',
+      ),
+    ];
+  if (view !== undefined && view.ok && !view.quorate && cluster.view !== null)
+    return [
+      finding(
+        'endpoint-no-quorum',
+        about,
+        `${endpoint.node ?? 'the node'} is cut off from the cluster: it has no quorum, but other nodes do`,
+        'fix its cluster network; on that node, run:',
+        ['pvecm status'],
+      ),
+    ];
+  return [];
+}
+
+/**
+ * Whether the endpoint belongs to a failed node, which has a separate finding. An endpoint that matches no node's
+ * address may belong to any offline node.
+ */
+function isOfFailedNode(
+  context: DoctorContext,
+  { name, facts, view }: ClusterContext,
+  { endpoint }: EndpointFacts,
+): boolean {
+  const down = offlineNodes(context.facts.observation.clusters[name]);
+  const owner = view?.nodes.find((node) => isEndpointOfNode(node, endpoint));
+  if (owner !== undefined) return down.includes(owner.name);
+  return facts.endpoints.filter(({ ok }) => !ok).length <= down.length;
+}
+
+/** Whether the endpoints could share a pinned certificate. Every node has its own certificate. */
+function couldShareCertificate({ config, facts }: ClusterContext): boolean {
+  const { tls } = config;
+  if (tls.kind !== 'fingerprint') return false;
+  const shown = facts.endpoints.flatMap(({ certificate }) =>
+    certificate === null ? [] : [acceptedBy(tls, certificate)],
+  );
+  return shown.includes('fingerprint') && shown.includes(null);
+}
+
+function acceptedBy(
+  tls: Tls,
+  { fingerprint, vouchedNames = [] }: CertificateFacts,
+): 'name' | 'fingerprint' | null {
+  if (tls.kind !== 'fingerprint') return null;
+  if (tls.names?.some((name) => vouchedNames.includes(name)) === true) return 'name';
+  return tls.sha256.includes(fingerprint) ? 'fingerprint' : null;
+}
+
+function checkPinning(cluster: ClusterContext): DoctorFinding[] {
+  const { config, facts } = cluster;
+  const about: Subject = { cluster: cluster.name, kind: 'credential', name: 'TLS' };
+  if (config.tls.kind === 'insecure')
+    return [
+      finding(
+        'tls-insecure',
+        about,
+        'certificates are not verified (tls.insecure), so anyone who intercepts the connection can steal the token',
+        'copy /etc/pve/pve-root-ca.pem from any node to the ProxWarden host and set tls: { ca: FILE }',
+      ),
+    ];
+  if (config.tls.kind !== 'fingerprint' || !couldShareCertificate(cluster)) return [];
+  const { sha256 } = config.tls;
+  const others = facts.endpoints.filter(
+    (e) => e.certificate !== null && acceptedBy(config.tls, e.certificate) === null,
+  );
+  return [
+    finding(
+      'tls-fingerprint-shared',
+      about,
+      `${sha256.length === 1 ? 'one fingerprint is' : `${sha256.length} fingerprints are`} pinned for ${facts.endpoints.length} endpoints, but each node has its own certificate, so ${listed(others.map((e) => e.endpoint))} cannot be used`,
+      'pin the fingerprint of each node (`pvenode cert info` shows it), or copy /etc/pve/pve-root-ca.pem to the ProxWarden host and set tls: { ca: FILE }, which covers all nodes',
+    ),
+  ];
+}
+
+function checkCertificate(cluster: ClusterContext, endpoint: EndpointFacts, now: number): DoctorFinding[] {
+  if (endpoint.certificate === null) return [];
+  const left = endpoint.certificate.expires - now;
+  const { kind } = cluster.config.tls;
+  const about = endpointSubject(cluster, endpoint);
+  const accepted = acceptedBy(cluster.config.tls, endpoint.certificate);
+  const [name] = endpoint.certificate.vouchedNames ?? [];
+  if (accepted === 'fingerprint' && name !== undefined)
+    return [
+      {
+        ...finding(
+          'tls-expires',
+          about,
+          'the certificate is from a public CA but pinned by fingerprint, so ProxWarden will reject the node after the next renewal',
+          `add its name under api.tls (names: [${name}])`,
+        ),
+        level: 'warn',
+      },
+    ];
+  const pinned = kind === 'fingerprint' && accepted !== 'name';
+  if (left > (pinned ? PINNED_WARNING_MS : RENEWAL_OVERDUE_MS)) return [];
+  const when = left < 0 ? `expired ${formatDuration(-left)} ago` : `expires in ${formatDuration(left)}`;
+  if (pinned)
+    return [
+      {
+        ...finding(
+          'tls-expires',
+          about,
+          `the pinned certificate ${when}; Proxmox VE renews it two weeks before it expires, and ProxWarden will then reject the new fingerprint`,
+          'copy /etc/pve/pve-root-ca.pem from any node to the ProxWarden host and set tls: { ca: FILE }, which stays valid for years',
+        ),
+        level: 'warn',
+      },
+    ];
+  const refused = kind !== 'insecure';
+  return [
+    {
+      ...finding(
+        'tls-expires',
+        about,
+        `the certificate ${when}${left < 0 || !refused ? '' : ' and will then be rejected'}`,
+        'Proxmox VE should have renewed it two weeks before it expires; on that node, run:',
+        ['pvecm updatecerts --force', 'pvenode cert info'],
+      ),
+      level: left < 0 && refused ? 'fail' : 'warn',
+    },
+  ];
+}
+
+/** Reports a missing second endpoint: when the only one fails with its node, the cluster can't be queried. */
+function checkRedundancy(cluster: ClusterContext): DoctorFinding[] {
+  const { facts, view, config } = cluster;
+  if (view === null || view.standalone) return [];
+  const known = new Set(facts.endpoints.map((e) => e.node));
+  // An endpoint that does not respond may belong to the node that seems to have none.
+  if (facts.endpoints.some((e) => !e.ok)) return [];
+  const without = facts.nodes.filter((n) => !known.has(n.name));
+  if (without.length === 0) return [];
+  const isSingle = config.endpoints.length === 1;
+  const about: Subject = { cluster: cluster.name, kind: 'cluster', name: cluster.name };
+  const add = without.map((n) => (n.ip === null ? n.name : `https://${n.ip}:8006`));
+  return [
+    {
+      ...finding(
+        'endpoint-missing',
+        about,
+        isSingle
+          ? `${config.endpoints[0] ?? ''} is the only endpoint; if its node failed, the cluster would be unreachable and no failover would be possible`
+          : `${listed(without.map((n) => n.name))} ${without.length === 1 ? 'is' : 'are'} not in api.endpoints; if the other nodes failed, the cluster would be unreachable`,
+        `add to api.endpoints: ${add.join(', ')}`,
+      ),
+      level: isSingle ? 'fail' : 'warn',
+    },
+  ];
+}

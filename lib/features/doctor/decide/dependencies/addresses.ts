@@ -1,0 +1,16 @@
+/** Finds the addresses that stop responding when a node fails. Pure. */
+import type { DoctorFacts } from '../facts.ts';
+import { isLoopback } from '../../../../util/address.ts';
+import { hostIn } from '../../../../util/url.ts';
+
+/** The node's own addresses and those of its guests. */
+export function addressesOnNode(facts: DoctorFacts, cluster: string, node: string): ReadonlySet<string> {
+  const view = facts.observation.clusters[cluster];
+  const own = facts.clusters[cluster]?.nodes.find((n) => n.name === node)?.ip ?? null;
+  const endpoints = (facts.clusters[cluster]?.endpoints ?? []).filter((e) => e.node === node);
+  return new Set([
+    ...(own === null ? [] : [own]),
+    ...endpoints.map((e) => hostIn(e.endpoint)).filter((host) => !isLoopback(host)),
+    ...(view?.details ?? []).filter((d) => d.node === node).flatMap((d) => d.ips),
+  ]);
+}

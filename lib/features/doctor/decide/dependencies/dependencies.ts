@@ -1,0 +1,89 @@
+/** Lists what a failover depends on, besides the cluster's nodes. Pure. */
+import type { FenceConfig } from '../../../../model/inventory/fence.ts';
+import type { Inventory } from '../../../../model/inventory/inventory.ts';
+import type { NotifyChannel } from '../../../../model/inventory/notify.ts';
+import { probeHost } from '../../../../model/inventory/probe.ts';
+import { hostIn } from '../../../../util/url.ts';
+import type { ClusterFacts } from '../facts.ts';
+
+export interface Dependency {
+  readonly kind: 'host' | 'qdevice' | 'endpoint' | 'fence' | 'storage' | 'canary' | 'notification';
+  /** Null: the dependency belongs to no cluster. */
+  readonly cluster: string | null;
+  /**
+   * The endpoint's URL, the fenced node, the storage, the canary's label or the notification target; otherwise empty.
+   */
+  readonly name: string;
+  /** The host name or address; empty: the ProxWarden host, or a host that the inventory does not show. */
+  readonly host: string;
+}
+
+/** In the order in which a failover needs them. */
+export function dependenciesOf(
+  inventory: Inventory,
+  clusters: Readonly<Record<string, ClusterFacts>>,
+): Dependency[] {
+  const ofClusters = Object.entries(clusters).flatMap(([cluster, { qdevice, storages }]) => {
+    const { endpoints = [], nodes = {}, canaries = [] } = inventory.clusters[cluster] ?? {};
+    const entry = (kind: Dependency['kind'], name: string, host: string | undefined): Dependency[] =>
+      host === undefined || host === '' ? [] : [{ kind, cluster, name, host }];
+    const qnetd = qdevice === null || qdevice === 'unread' ? '' : qdevice.host.replace(/:\d+$|[[\]]/g, '');
+    return [
+      ...entry('qdevice', '', qnetd),
+      ...endpoints.flatMap((url) => entry('endpoint', url, hostIn(url))),
+      ...Object.entries(nodes).flatMap(([node, { fence }]) =>
+        [...new Set(fence.flatMap(hostsOfFence))].flatMap((host) => entry('fence', node, host)),
+      ),
+      ...(storages ?? []).flatMap(({ storage, location }) => entry('storage', storage, location.server)),
+      ...canaries.flatMap((spec) => entry('canary', spec.label, probeHost(spec))),
+    ];
+  });
+  return [
+    { kind: 'host', cluster: null, name: '', host: '' },
+    ...ofClusters,
+    ...inventory.notify.to.map(({ name, via }): Dependency => ({
+      kind: 'notification',
+      cluster: null,
+      name,
+      host: hostOfChannel(via) ?? '',
+    })),
+  ];
+}
+
+export function hostsOfFence(fence: FenceConfig): string[] {
+  switch (fence.driver) {
+    case 'all':
+      return fence.of.flatMap((config) => hostsOfFence(config));
+    case 'http':
+      return [hostIn(fence.off.url), hostIn(fence.status.url)];
+    case 'redfish':
+      return [hostIn(fence.url)];
+    case 'agent':
+      return [fence.options['ip'] ?? ''];
+    case 'ha-watchdog':
+    case 'pve':
+    case 'ssh':
+    case 'manual':
+      return [];
+  }
+}
+
+/** Null: the host is not known. */
+export function hostOfChannel(via: NotifyChannel): string | null {
+  switch (via.kind) {
+    case 'email':
+      return via.server.host;
+    case 'gotify':
+    case 'telegram':
+      return hostIn(via.url);
+    case 'ntfy':
+    case 'webhook':
+      return via.url.kind === 'url' ? hostIn(via.url.url) : null;
+    case 'slack':
+      return 'slack.com';
+    case 'discord':
+      return 'discord.com';
+    case 'exec':
+      return null;
+  }
+}

@@ -1,0 +1,49 @@
+/** Describes a dependency that fails with a node, and the fix. Pure. */
+import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
+import type { Loss, Machine } from './locate.ts';
+
+export function lossText(loss: Loss): string {
+  const { role, machine } = loss;
+  const where =
+    machine.guest === null ? machine.node : `${machineName(machine)}, which fails with ${machine.node}`;
+  const relation = {
+    provider: machine.guest === null ? 'runs on' : 'runs in',
+    'name-server': 'needs the name server',
+    gateway: 'is behind the gateway',
+  }[role];
+  return `${subjectOf(loss)} ${relation} ${where}`;
+}
+
+export function machineName({ guest, node }: Machine): string {
+  return guest === null ? node : `${guest.name} (${guestLabel(guest)})`;
+}
+
+function subjectOf({ kind, name, host }: Loss): string {
+  return {
+    host: 'ProxWarden',
+    qdevice: `the QDevice (${host})`,
+    endpoint: `the API endpoint ${host}`,
+    fence: `the fence device of ${name} (${host})`,
+    storage: `the server of storage ${name} (${host})`,
+    canary: `the canary ${name}`,
+    notification: `the notification target ${name} (${host})`,
+  }[kind];
+}
+
+export function lossAdvice({ kind, role, host, machine: { node } }: Loss): string {
+  if (role === 'name-server')
+    return `add a name server that does not run on ${node} to the ProxWarden host${kind === 'notification' ? '' : `, or replace ${host} with its address in the inventory`}`;
+  if (role === 'gateway')
+    return kind === 'notification'
+      ? `add a notification target in the local network that does not run on ${node}, such as your own ntfy server`
+      : `connect the ProxWarden host directly to the network of ${host}`;
+  return {
+    host: 'run ProxWarden on a machine outside the cluster, such as a Raspberry Pi or the NAS',
+    qdevice: 'run corosync-qnetd on a machine outside the cluster',
+    endpoint: 'list the nodes’ own addresses under api.endpoints',
+    fence: `control the plug of ${node} directly (\`shelly\`, \`tasmota\`), or through a machine that does not run on ${node}`,
+    storage: `use a storage whose server does not run on ${node} for the guests of ${node}`,
+    canary: 'use canaries outside the cluster',
+    notification: `add a notification target that does not run on ${node}`,
+  }[kind];
+}

@@ -1,0 +1,221 @@
+/**
+ * Checks standbys: the required privileges, their freshness, leftovers that only an operator may delete, and which
+ * guests would benefit from one. Pure.
+ */
+import { guestLabel, isTask } from '../../../../model/cluster/guest-kind.ts';
+import { standbyVmids } from '../../../../model/copies/standby.ts';
+import { DRILL_POOL, leavePoolCommand } from '../../../../model/cluster/roles.ts';
+import { listed } from '../../../../util/text.ts';
+import { formatAgo } from '../../../../util/units.ts';
+import { guestForCluster } from '../../../../decide/copies/clusters-and-vmids.ts';
+import { destroyStandbyCommand } from '../../../../decide/standby/modified.ts';
+import { blockerFromObservation, standbyOverview } from '../../../../decide/standby/overview.ts';
+import { tagObstacle } from '../../../standby/decide/tags.ts';
+import { formatRoughDuration, createEstimator } from '../../../../decide/times/estimates.ts';
+import { exclusionsForJob } from '../backups/needless-backups.ts';
+import { mayCreateTestCopies } from './drills.ts';
+import type { DoctorFinding, Subject } from '../facts.ts';
+import { heldAt } from '../../../../model/cluster/privileges.ts';
+import { grantPrivilegesCommand } from '../cluster/privileges.ts';
+import { finding, type ClusterContext, type GuestContext, type DoctorContext } from '../context.ts';
+
+/** A new backup should have been restored to the standby within this time. */
+const FRESH_MS = 3 * 3_600_000;
+/** A restore that takes longer than this is worth a standby; a shorter one isn't. */
+const SLOW_RESTORE_MS = 120_000;
+const SHORT_MS = 15_000;
+
+export function checkStandbys(context: DoctorContext): DoctorFinding[] {
+  return context.clusters.flatMap((cluster) => [
+    ...checkStandbyPrivileges(cluster),
+    ...checkFreshness(cluster, context),
+    ...checkPoolMembership(cluster),
+    ...checkNeedlessBackups(cluster),
+    ...suggestStandbys(cluster, context),
+  ]);
+}
+
+/** The token can't list the pool, but the token's privileges on a guest reveal whether the guest is a member. */
+function checkPoolMembership({
+  name: cluster,
+  containers,
+  facts: { privileges },
+}: ClusterContext): DoctorFinding[] {
+  if (privileges === null) return [];
+  const usual = heldAt(privileges, '/vms');
+  const extra = [...heldAt(privileges, `/pool/${DRILL_POOL}`)].filter(
+    (privilege) => privilege.startsWith('VM.') && !usual.has(privilege),
+  );
+  return containers.flatMap(({ guest: { name, vmid }, at }) => {
+    if (at === null || extra.length === 0 || !standbyVmids(vmid).includes(at.vmid)) return [];
+    const granted = heldAt(privileges, `/vms/${at.vmid}`);
+    if (!extra.every((privilege) => granted.has(privilege))) return [];
+    return [
+      finding(
+        'standby-in-pool',
+        { cluster, kind: 'container', name },
+        `${guestLabel(at)} is the active copy, but is still in the test pool, where the token has ${listed(extra)}`,
+        'remove it from the pool; as root on a node, run:',
+        [leavePoolCommand(at.vmid)],
+      ),
+    ];
+  });
+}
+
+function guestsWithStandby({ containers }: ClusterContext): readonly GuestContext[] {
+  return containers.filter(({ guest }) => guest.standby !== undefined);
+}
+
+function checkStandbyPrivileges(cluster: ClusterContext): DoctorFinding[] {
+  const wanted = guestsWithStandby(cluster);
+  const who = cluster.facts.tokenId;
+  const about: Subject = { cluster: cluster.name, kind: 'credential', name: who ?? 'token' };
+  const { tags } = cluster.facts;
+  const obstacle = tags == null ? null : tagObstacle(tags);
+  if (wanted.length > 0 && obstacle !== null)
+    return [
+      finding(
+        'standby-right',
+        about,
+        `no standby can take over, so ${listed(wanted.map(({ guest }) => guest.name))} would have to be restored first: ${obstacle.why}`,
+        'allow ProxWarden to set its own tags; as root on a node, run:',
+        obstacle.commands,
+      ),
+    ];
+  if (wanted.length === 0 || mayCreateTestCopies(cluster)) return [];
+  return [
+    finding(
+      'standby-right',
+      about,
+      `the token lacks the privileges to create standbys, so ${listed(wanted.map(({ guest }) => guest.name))} would have to be restored first`,
+      'grant it a pool for standbys (asks for the root password):',
+      [grantPrivilegesCommand(cluster)],
+    ),
+  ];
+}
+
+function checkFreshness(
+  { name: cluster, containers, view }: ClusterContext,
+  { inventory, facts }: DoctorContext,
+): DoctorFinding[] {
+  const { standbys, at: now } = facts;
+  if (standbys === undefined) return [];
+  const barred = blockerFromObservation(facts.observation.clusters, { saved: false });
+  const rows = standbyOverview(inventory.guests, standbys, facts.state.containers, barred);
+  return containers.flatMap(({ guest: { name, standby }, at, choice }) => {
+    const row = rows.find((overview) => overview.container === name);
+    if (row === undefined) return [];
+    const about: Subject = { cluster, kind: 'container', name };
+    const touched = row.others.flatMap((other) => {
+      const there = view?.guests.find(({ vmid }) => vmid === other.vmid);
+      // This was recorded by the last refresh, and the standby may have been deleted since.
+      const isGone = view !== null && view.cluster === other.cluster && there === undefined;
+      return other.kept === null || isGone ? [] : [{ ...other, status: there?.status }];
+    });
+    const newest = choice?.chosen ?? null;
+    const isLate =
+      newest !== null && now - newest.at > FRESH_MS && (row.ready?.backupAt ?? -Infinity) < newest.at;
+    const [unusable = null] = row.others.flatMap((other) =>
+      other.kept === null ? (barred(other) ?? []) : [],
+    );
+    const why = standbys.containers[name]?.problem ?? (row.ready === null ? unusable : null);
+    // This is normal after a failover to the standby. A new standby is created once the guest has left that node.
+    const runsThere =
+      standby !== undefined && at?.cluster === standby.target.cluster && at.node === standby.target.node;
+    return [
+      ...touched.map(({ vmid, node, kept, status, type }) =>
+        finding(
+          'standby-touched',
+          about,
+          `the standby ${guestLabel({ vmid, type })} on ${node} is no longer used or deleted automatically: ${kept ?? ''}`,
+          `if you do not need its data, run on ${node}:`,
+          [destroyStandbyCommand({ vmid, type, kept }, status)],
+        ),
+      ),
+      ...(standby !== undefined && !runsThere && (isLate || why !== null)
+        ? [
+            finding(
+              'standby-old',
+              about,
+              `${row.ready === null ? 'the guest has no standby' : `the standby is from a backup made ${formatAgo(row.ready.backupAt, now)}`}, so a failover would restore the newest backup${why === null ? '' : `: ${why}`}`,
+              'ProxWarden refreshes the standby automatically when the guest is healthy, the standby’s node responds and no failover is pending; to refresh it now, run:',
+              [`proxwarden standby refresh ${name}`],
+            ),
+          ]
+        : []),
+    ];
+  });
+}
+
+/** A job over all guests spends the time and space of an extra backup on each standby. */
+function checkNeedlessBackups(cluster: ClusterContext): DoctorFinding[] {
+  return (cluster.facts.jobs ?? []).flatMap((job) => {
+    const copies = exclusionsForJob(cluster, job);
+    if (!job.enabled || copies === null || copies.standbys.length === 0) return [];
+    return [
+      finding(
+        'standby-saved',
+        { cluster: cluster.name, kind: 'cluster', name: cluster.name },
+        `backup job ${job.id} includes the standbys, which wastes time and space`,
+        'exclude standbys and test copies:',
+        [`pvesh set /cluster/backup/${job.id} --exclude ${copies.all.join(',')}`],
+      ),
+    ];
+  });
+}
+
+/** Suggests standbys based on measured restore times. Nothing is suggested before the first restore. */
+function suggestStandbys(cluster: ClusterContext, { facts }: DoctorContext): DoctorFinding[] {
+  const { journals = [] } = facts;
+  const isMeasured = journals.some(({ steps }) =>
+    steps.some(({ task }) => isTask(task, 'restore') && task.endedAt !== undefined),
+  );
+  if (!isMeasured) return [];
+  const times = createEstimator(journals);
+  const restores = cluster.containers.flatMap(({ guest, at, choice, isProtected }) => {
+    const { name, standby, nodes, failover } = guest;
+    const target = standby?.target ?? nodes[0];
+    if (!isProtected || failover.identity === 'same-vmid' || !choice?.chosen || target === undefined)
+      return [];
+    const { storage } = guestForCluster(guest, cluster.name).backup;
+    const bytes = choice.chosen.size;
+    const ms = times.task({
+      container: name,
+      type: at?.type,
+      verb: 'restore',
+      node: target.node,
+      storage,
+      bytes,
+    });
+    return ms === null ? [] : [{ name, ms, has: standby !== undefined }];
+  });
+  const reported = (those: typeof restores): string =>
+    listed(those.map(({ name, ms }) => `${name} (${formatRoughDuration(ms)})`));
+  const long = restores
+    .filter(({ ms, has }) => !has && ms >= SLOW_RESTORE_MS)
+    .toSorted((a, b) => b.ms - a.ms);
+  const short = restores.filter(({ ms, has }) => has && ms < SHORT_MS);
+  const about: Subject = { cluster: cluster.name, kind: 'cluster', name: cluster.name };
+  return [
+    ...(long.length === 0
+      ? []
+      : [
+          finding(
+            'standby-worth',
+            about,
+            `a standby would avoid these restore times after a node failure: ${reported(long)}`,
+            'add standby: { node: … } to these guests; each standby needs space for two copies',
+          ),
+        ]),
+    ...(short.length === 0
+      ? []
+      : [
+          finding(
+            'standby-small',
+            about,
+            `a standby saves little time for guests that restore this quickly: ${reported(short)}`,
+            'remove standby from these guests if you need the space',
+          ),
+        ]),
+  ];
+}

@@ -1,0 +1,245 @@
+/** Checks the backup storages and the guests' target nodes. Pure. */
+import type { Target } from '../../../../model/inventory/inventory.ts';
+import { nextEpoch, nextVmid, freeVmidCount } from '../../../../decide/copies/next-copy.ts';
+import { backupSpaceProblem } from '../../../../decide/backups/fresh-backup.ts';
+import type { StorageView } from '../../../../model/cluster/storage.ts';
+import type { DoctorFinding, Subject } from '../facts.ts';
+import { guestForCluster, targetLabel } from '../../../../decide/copies/clusters-and-vmids.ts';
+import { counted, listed } from '../../../../util/text.ts';
+import { finding, type ClusterContext, type GuestContext, type DoctorContext } from '../context.ts';
+
+/** Warn when fewer vmids than this are free, before a move runs out of them. */
+const VMIDS_LOW = 3;
+
+export function checkStoragesAndTargets(context: DoctorContext): DoctorFinding[] {
+  return context.clusters.flatMap((cluster) =>
+    cluster.view === null
+      ? []
+      : [
+          ...checkStorages(cluster, context),
+          ...cluster.containers
+            .filter((c) => c.isProtected && c.at !== null)
+            .flatMap((c) => checkTargets(cluster, c, context)),
+          ...checkUnlistedHomes(cluster),
+        ],
+  );
+}
+
+/**
+ * Reports home nodes that are missing from `nodes`. In a two-node cluster, the home node is the only target left after
+ * a failover. ProxWarden uses it anyway, but the inventory should show that. Larger clusters can list other nodes.
+ */
+function checkUnlistedHomes({ name, view, containers }: ClusterContext): DoctorFinding[] {
+  if (view?.nodes.length !== 2) return [];
+  const storageUsers = containers.filter(({ guest: { nodes }, home, isProtected }) => {
+    const isNamed = (node: string | undefined): boolean =>
+      nodes.some((target) => target.cluster === name && target.node === node);
+    return isProtected && home?.cluster === name && nodes.length > 0 && !isNamed(home.node);
+  });
+  const [first] = storageUsers;
+  if (first === undefined) return [];
+  const { guest, home } = first;
+  const nodes = [...guest.nodes.map((target) => targetLabel(target, name)), home?.node ?? ''];
+  const all = listed(storageUsers.map((context) => context.guest.name));
+  return [
+    finding(
+      'home-unnamed',
+      { cluster: name, kind: 'cluster', name },
+      `after a failover, the only node left for ${all} would be the home node, which is not listed under nodes`,
+      `add the home node as the last target, for example nodes: [${nodes.join(', ')}] for ${guest.name}`,
+    ),
+  ];
+}
+
+/** A node that needs access to a guest's backups: the guest's own node creates them, and others may restore them. */
+interface StorageUse {
+  readonly storage: string;
+  readonly node: string;
+  readonly container: GuestContext;
+}
+
+/** The guest's existing target nodes in that cluster, except its current node. The home node is always a target. */
+export function usableTargets(
+  { guest: { nodes }, at, home }: GuestContext,
+  { name, view }: ClusterContext,
+): Target[] {
+  const known = new Set(view?.nodes.map((n) => n.name));
+  const isNamed = nodes.some((t) => t.cluster === home?.cluster && t.node === home.node);
+  return [...nodes, ...(home === null || isNamed ? [] : [home])].filter(
+    (t) => t.cluster === name && (at?.cluster !== name || t.node !== at.node) && known.has(t.node),
+  );
+}
+
+/** The uses by the cluster's own guests, and by guests that may fail over from other clusters. */
+function storageUses(cluster: ClusterContext, { clusters }: DoctorContext): StorageUse[] {
+  return clusters
+    .flatMap((context) => context.containers)
+    .flatMap((context): StorageUse[] => {
+      const { guest, at, isProtected } = context;
+      if (at === null) return [];
+      const { storage } = guestForCluster(guest, cluster.name).backup;
+      const places = isProtected ? usableTargets(context, cluster).map((target) => target.node) : [];
+      const here = at.cluster === cluster.name ? [at.node] : [];
+      return [...here, ...places].map((node) => ({ storage, node, container: context }));
+    });
+}
+
+function checkStorages(cluster: ClusterContext, context: DoctorContext): DoctorFinding[] {
+  const { view, name } = cluster;
+  const online = new Set(view?.nodes.filter((n) => n.online).map((n) => n.name));
+  const found: DoctorFinding[] = [];
+  const all = storageUses(cluster, context).filter((use) => online.has(use.node));
+  for (const id of [...new Set(all.map((use) => use.storage))].toSorted()) {
+    const about: Subject = { cluster: name, kind: 'storage', name: id };
+    const here = all.filter((use) => use.storage === id);
+    const seen = (node: string): StorageView | undefined =>
+      view?.storages.find((s) => s.storage === id && s.node === node);
+    found.push(
+      ...checkInactiveStorage(about, here, seen),
+      ...checkContentType(about, here, seen),
+      ...checkFreeSpace(about, cluster, here),
+    );
+    const protectedUses = here.filter((use) => use.container.isProtected);
+    const local = protectedUses.filter((use) => seen(use.node)?.shared === false);
+    if (local.length > 0)
+      found.push(
+        finding(
+          'backup-storage-local',
+          about,
+          `the storage is local to each node, so the backups of ${guestNames(local)} would be unavailable if their node failed`,
+          'store backups on a NAS or Proxmox Backup Server that all nodes can reach (if this is a shared mount, mark the storage as shared)',
+        ),
+      );
+  }
+  return found;
+}
+
+function guestNames(storageUsers: readonly StorageUse[]): string {
+  return listed([...new Set(storageUsers.map((use) => use.container.guest.name))]);
+}
+
+function checkInactiveStorage(
+  about: Subject,
+  here: readonly StorageUse[],
+  seen: (node: string) => StorageView | undefined,
+): DoctorFinding[] {
+  const gone = here.filter((use) => seen(use.node)?.active !== true);
+  if (gone.length === 0) return [];
+  const nodes = [...new Set(gone.map((use) => use.node))].toSorted();
+  const none = nodes.every((node) => seen(node) === undefined);
+  return [
+    finding(
+      'storage-missing',
+      about,
+      `the storage is ${none ? 'missing' : 'not active'} on ${listed(nodes)}, or the token cannot see it; ${guestNames(gone)} need${new Set(gone.map((u) => u.container)).size === 1 ? 's' : ''} it there`,
+      'correct its name in the inventory, enable it for the nodes (Datacenter → Storage), or mount it. The token needs Datastore.Audit on it. On the node, run:',
+      ['pvesm status'],
+    ),
+  ];
+}
+
+function checkContentType(
+  about: Subject,
+  here: readonly StorageUse[],
+  seen: (node: string) => StorageView | undefined,
+): DoctorFinding[] {
+  const wrong = here.filter((use) => seen(use.node)?.content.includes('backup') === false);
+  const listing = seen(wrong[0]?.node ?? '')?.content ?? [];
+  if (wrong.length === 0) return [];
+  return [
+    finding(
+      'storage-content',
+      about,
+      `the storage does not allow backups as content, but is the backup storage of ${guestNames(wrong)}`,
+      `choose another storage, or add backup to its content types (now ${listed(listing)}):`,
+      [`pvesm set ${about.name} --content ${[...listing, 'backup'].join(',')}`],
+    ),
+  ];
+}
+
+/** Reports a storage that is too full for the scheduled backup and for the backup that a planned move creates. */
+function checkFreeSpace(
+  about: Subject,
+  { view, name }: ClusterContext,
+  here: readonly StorageUse[],
+): DoctorFinding[] {
+  const short = here.flatMap(({ node, container: { guest, at, backups } }) => {
+    if (view === null || at === null || at.cluster !== name || at.node !== node) return [];
+    const why = backupSpaceProblem(view, about.name, at, backups);
+    return why === null ? [] : [{ name: guest.name, keep: guest.backup.keep, why }];
+  });
+  const [first] = short;
+  if (first === undefined) return [];
+  const isServer =
+    view?.storages.some(({ storage, type }) => storage === about.name && type === 'pbs') === true;
+  const prunes = first.keep !== null;
+  const more = isServer
+    ? `free up space in the datastore${prunes ? '; pruned backups release their space at the first garbage collection a day later. To prune, run' : '; to list the backups, run'}:`
+    : `free up space, or choose another storage; to ${prunes ? 'prune older' : 'list the'} backups, run:`;
+  return [
+    finding(
+      'storage-full',
+      about,
+      `not enough space for the next backup of ${listed(short.map((guest) => guest.name))}: ${first.why}`,
+      more,
+      [`proxwarden backup ${prunes ? 'prune' : 'list'} ${first.name}`],
+    ),
+  ];
+}
+
+function checkTargets(
+  cluster: ClusterContext,
+  context: GuestContext,
+  { clusters }: DoctorContext,
+): DoctorFinding[] {
+  const { view, name } = cluster;
+  const { guest, at } = context;
+  if (view === null || at === null) return [];
+  const about: Subject = { cluster: name, kind: 'container', name: guest.name };
+  const found: DoctorFinding[] = [];
+  const unknown = guest.nodes.filter((t) => t.cluster === name && !view.nodes.some((n) => n.name === t.node));
+  if (unknown.length > 0)
+    found.push(
+      finding(
+        'candidate-unknown',
+        about,
+        `nodes lists ${listed(unknown.map((t) => t.node))}, but ${name} has no such node (its nodes: ${listed(view.nodes.map((n) => n.name))})`,
+        'correct nodes in the inventory',
+      ),
+    );
+  const places = clusters.flatMap((each) => usableTargets(context, each));
+  const hasRemoteTargets = guest.nodes.some((t) => t.cluster !== name);
+  if (places.length === 0 && (!view.standalone || hasRemoteTargets))
+    found.push(
+      finding(
+        'candidate-none',
+        about,
+        `the guest is on ${at.node}, and no other target node (${listed(guest.nodes.map((t) => targetLabel(t, name)))}) can take it`,
+        'add another node under nodes',
+      ),
+    );
+  const vmid = nextVmid(guest, at, nextEpoch(guest, view, at.epoch));
+  const taken = view.guests.find((g) => g.vmid === vmid && (vmid !== at.vmid || g.node !== at.node));
+  const left =
+    guest.failover.identity === 'same-vmid' ? VMIDS_LOW : freeVmidCount(guest, view, at.epoch, VMIDS_LOW);
+  if (taken === undefined && left < VMIDS_LOW)
+    found.push(
+      finding(
+        'vmids-low',
+        about,
+        `only ${counted(left, 'vmid')} in failover.vmids ${left === 1 ? 'is' : 'are'} free; each move uses one, and without a free vmid the guest cannot be failed over`,
+        'add vmids to that list, or delete older copies:',
+        [`proxwarden cleanup ${guest.name}`],
+      ),
+    );
+  if (taken !== undefined)
+    found.push(
+      finding(
+        'vmid-taken',
+        about,
+        `vmid ${vmid}, which the next copy needs, is used by ${taken.name || 'another guest'} on ${taken.node}`,
+        'free that vmid, or list other vmids under failover.vmids',
+      ),
+    );
+  return found;
+}

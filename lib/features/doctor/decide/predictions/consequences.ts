@@ -1,0 +1,283 @@
+/**
+ * Predicts what would happen to each guest if its node failed, its service hung or the network were partitioned, by
+ * running `decide` on simulated observations. When a decision is blocked, the suggested fixes are applied to the same
+ * observation until the failover proceeds or no operator command helps. Pure.
+ */
+import type { ProtectedGuest, Inventory } from '../../../../model/inventory/inventory.ts';
+import { assess, decide } from '../../../../decide/decide.ts';
+import type { Decision, FailoverAction, Gate } from '../../../../model/decision.ts';
+import { isGuestStoppedManually } from '../../../../decide/health/manual-stop.ts';
+import { findManualSteps, reliesOnOfflineStatus } from './manual-steps.ts';
+import { plannedCopyOf } from '../../../../decide/target/restore-slots.ts';
+import { withRecoveryTimes, type RecoveryTime } from './recovery-time.ts';
+import type { DoctorFacts } from '../facts.ts';
+import { withDataLoss } from './data-loss.ts';
+import { predictNodeFailure } from './node-failure.ts';
+import { qdeviceFix } from '../cluster/qdevice.ts';
+import {
+  offlineNodes,
+  simulateNodePartition,
+  simulateHostPartition,
+  simulateServiceFailure,
+  currentCopies,
+  type Simulation,
+} from './simulate.ts';
+import { ruleOf } from '../../../../model/gate-rules.ts';
+
+export type FailureScenario = 'node-dies' | 'service-dies' | 'node-cut-off' | 'runner-cut-off';
+
+export interface Consequence {
+  readonly cluster: string;
+  readonly event: FailureScenario;
+  /** The node that fails or is cut off; for other events, the guest's node. */
+  readonly node: string;
+  /** The node is not in a cluster. */
+  readonly standalone: boolean;
+  /** The node is already down, so this describes the current situation of its guests. */
+  readonly isDown: boolean;
+  /** Other nodes of its cluster that are offline now. */
+  readonly offline: readonly string[];
+  /** The step that restores the QDevice's vote; null: the cluster has no QDevice, or it is voting. */
+  readonly voteAgain: string | null;
+  readonly container: string;
+  /**
+   * `automatic`: the guest is failed over. `by-hand`: it is failed over once an operator runs `commands`. `nothing`: no
+   * action is needed or allowed. `blocked`: no command helps.
+   */
+  readonly outcome: 'automatic' | 'by-hand' | 'nothing' | 'blocked';
+  /**
+   * All of the guest's checks use the API. They can't run when no other node reaches the guest's node, even though the
+   * service may be responding.
+   */
+  readonly askedByApi: boolean;
+  /** The guest is first started or restarted on its own node. */
+  readonly restarts: boolean;
+  readonly decision: Decision;
+  /** The final action; null: there is none. */
+  readonly action: FailoverAction | null;
+  /**
+   * The copy starts only because the cluster reports the node offline (P1). After a network partition the original
+   * keeps running beside it (split-brain).
+   */
+  readonly twoCopies: boolean;
+  /** The commands to run, in order. */
+  readonly commands: readonly string[];
+  /** One of the commands confirms that the node is powered off. */
+  readonly needsConfirmation: boolean;
+  /** The blocking gate: the first one, or the last one, which no command can satisfy. */
+  readonly stuck: Gate | null;
+  /** The cause of `stuck`, or one that no gate covers: a dependency that fails with the node, or a failed drill. */
+  readonly cause?:
+    | { readonly kind: 'dependency' | 'drill'; readonly text: string; readonly fix: string }
+    | undefined;
+  /** The guests that must recover first, since they provide a dependency. */
+  readonly after?: readonly string[];
+  /**
+   * The guest's recovery time after its node fails; absent: it does not recover, there are no measurements, or the
+   * event is not a node failure.
+   */
+  readonly back?: RecoveryTime;
+  /**
+   * The maximum data loss when the node fails, in milliseconds; absent: the guest does not recover, or no backup is
+   * scheduled.
+   */
+  readonly worstLossMs?: number;
+}
+
+const UNLIMITED = 100_000;
+
+/**
+ * The consequences by cluster and event, in guest order. Guests that can't be located, or are never acted on, are
+ * omitted. A manually stopped guest has only one consequence: it stays stopped when its node fails.
+ */
+export function predictConsequences(
+  inventory: Inventory,
+  facts: DoctorFacts,
+  only?: ReadonlySet<string>,
+): readonly Consequence[] {
+  // The limits on simultaneous failovers have a separate finding, so each guest is evaluated without them.
+  const unlimited = {
+    ...inventory,
+    limits: {
+      failoversPerRun: UNLIMITED,
+      failoversPerHour: UNLIMITED,
+      restoresPerNode: UNLIMITED,
+      restoresPerStorage: UNLIMITED,
+    },
+  };
+  const where = currentCopies(inventory, facts);
+  const off = new Set(
+    assess(inventory, facts.observation, facts.state).flatMap(({ guest, verdict }) =>
+      isGuestStoppedManually(verdict) ? [guest.name] : [],
+    ),
+  );
+  const found: Consequence[] = [];
+  for (const cluster of Object.keys(facts.clusters)) {
+    const all = Object.values(inventory.guests).filter(
+      (c) => c.mode === 'protect' && where.get(c.name)?.cluster === cluster && (only?.has(c.name) ?? true),
+    );
+    const here = all.filter(({ name }) => !off.has(name));
+    const nodes = [...new Set(all.map((c) => where.get(c.name)?.node ?? ''))].toSorted();
+    const of = (node: string): ProtectedGuest[] => here.filter((c) => where.get(c.name)?.node === node);
+    const down = offlineNodes(facts.observation.clusters[cluster]);
+    const up = nodes.filter((node) => !down.includes(node));
+    for (const node of nodes) {
+      const stopped = all.filter(({ name }) => off.has(name) && where.get(name)?.node === node);
+      found.push(
+        ...predictNodeFailure(unlimited, facts, { cluster, node }, (reduced, supposed) =>
+          simulateDecisions(reduced, facts, 'node-dies', node, of(node), supposed),
+        ),
+        // The node failure changes nothing for stopped guests, so the current decision applies.
+        ...(stopped.length === 0
+          ? []
+          : simulateDecisions(unlimited, facts, 'node-dies', node, stopped, facts)),
+      );
+    }
+    for (const guest of here.filter((c) => up.includes(where.get(c.name)?.node ?? '')))
+      found.push(serviceFailureConsequence(unlimited, facts, guest, where.get(guest.name)?.node ?? ''));
+    for (const node of up)
+      found.push(
+        ...simulateDecisions(
+          unlimited,
+          facts,
+          'node-cut-off',
+          node,
+          of(node),
+          simulateNodePartition(unlimited, facts, cluster, node),
+        ),
+      );
+    for (const node of up)
+      found.push(
+        ...simulateDecisions(
+          unlimited,
+          facts,
+          'runner-cut-off',
+          node,
+          of(node),
+          simulateHostPartition(unlimited, facts),
+        ),
+      );
+  }
+  return withDataLoss(inventory, facts, withRecoveryTimes(inventory, facts, found));
+}
+
+/** The consequences as they would be without operators' suspensions. `found`: the consequences with them. */
+export function withoutSuspensions(
+  inventory: Inventory,
+  facts: DoctorFacts,
+  found: readonly Consequence[],
+): readonly Consequence[] {
+  const isSuspensionGate = (gate: Gate): boolean => !gate.ok && ruleOf(gate).isBrake === true;
+  if (!found.some(({ decision }) => decision.gates.some(isSuspensionGate))) return found;
+  const { observation, state } = facts;
+  const clusters = Object.fromEntries(
+    Object.entries(observation.clusters).map(
+      ([name, view]) =>
+        [name, { ...view, nodes: view.nodes.map((node) => ({ ...node, maintenance: false })) }] as const,
+    ),
+  );
+  return predictConsequences(inventory, {
+    ...facts,
+    observation: { ...observation, clusters },
+    state: { ...state, paused: null, maintenance: {} },
+  });
+}
+
+function serviceFailureConsequence(
+  inventory: Inventory,
+  facts: DoctorFacts,
+  guest: ProtectedGuest,
+  node: string,
+): Consequence {
+  // A guest that fails alone doesn't compete with the others, and implies nothing about this host's network.
+  const alone = { ...inventory, guests: { [guest.name]: guest } };
+  const after = (restarted: boolean): Consequence => {
+    const [found] = simulateDecisions(
+      alone,
+      facts,
+      'service-dies',
+      node,
+      [guest],
+      simulateServiceFailure(alone, facts, guest, restarted),
+      inventory.guests,
+    );
+    if (found === undefined) throw new Error(`no decision on ${guest.name}`);
+    return found;
+  };
+  const first = after(false);
+  const restarts = first.decision.kind === 'restart' || first.decision.kind === 'start';
+  return restarts ? { ...after(true), restarts } : first;
+}
+
+/** Decides on all guests together, as a real run does, since they compete for the same memory. */
+function simulateDecisions(
+  inventory: Inventory,
+  facts: DoctorFacts,
+  event: FailureScenario,
+  node: string,
+  guests: readonly ProtectedGuest[],
+  supposed: Simulation,
+  neighbours = inventory.guests,
+): Consequence[] {
+  const decisions = decide({
+    inventory,
+    neighbours,
+    observation: supposed.observation,
+    state: supposed.state,
+    now: facts.at,
+    busy: new Map(),
+    pendingCopies: [],
+  });
+  // Each guest uses capacity that later guests can't have, even if it is failed over manually.
+  const taken = decisions.flatMap(({ action }) => (action === null ? [] : [plannedCopyOf(action)]));
+  const found = new Map<string, Consequence>();
+  const asked = new Map(guests.map((guest) => [guest.name, guest]));
+  for (const decision of decisions) {
+    const guest = asked.get(decision.container);
+    if (guest === undefined) continue;
+    const cluster = decision.current?.cluster ?? guest.cluster;
+    const { standalone = false, nodes = [] } = facts.observation.clusters[cluster] ?? {};
+    const offline = nodes.flatMap((member) => (member.online || member.name === node ? [] : [member.name]));
+    const common = {
+      cluster,
+      event,
+      node,
+      standalone,
+      isDown: offlineNodes(facts.observation.clusters[cluster]).includes(node),
+      offline,
+      voteAgain: qdeviceFix(facts.clusters[cluster] ?? { qdevice: null }),
+      container: guest.name,
+      askedByApi: guest.checks.length > 0 && guest.checks.every((check) => 'container' in check),
+      restarts: false,
+    };
+    // A node failure that costs quorum looks like a problem of the ProxWarden host. In that case the obstacles to a
+    // manual failover are more informative.
+    const stands =
+      isGuestStoppedManually(decision.verdict) ||
+      (decision.kind !== 'blocked' && (event !== 'node-dies' || decision.kind === 'failover'));
+    if (stands) {
+      found.set(guest.name, {
+        ...common,
+        outcome: decision.kind === 'failover' ? 'automatic' : 'nothing',
+        decision,
+        action: decision.action,
+        twoCopies: reliesOnOfflineStatus(decision),
+        commands: [],
+        needsConfirmation: false,
+        stuck: null,
+      });
+      continue;
+    }
+    const mended = findManualSteps(
+      { inventory, neighbours, pendingCopies: taken },
+      facts,
+      guest,
+      node,
+      supposed,
+      decision,
+    );
+    if (mended.action !== null) taken.push(plannedCopyOf(mended.action));
+    found.set(guest.name, { ...common, ...mended });
+  }
+  return guests.flatMap(({ name }) => found.get(name) ?? []);
+}

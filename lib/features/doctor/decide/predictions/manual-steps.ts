@@ -1,0 +1,98 @@
+/** Finds the commands that unblock a failover, by trying them on a simulated observation. Pure. */
+import type { ProtectedGuest } from '../../../../model/inventory/inventory.ts';
+import type { Decision, FailoverRequest } from '../../../../model/decision.ts';
+import { decide } from '../../../../decide/decide.ts';
+import type { DecideInput } from '../../../../decide/decision-input.ts';
+import type { Consequence } from './consequences.ts';
+import type { DoctorFacts } from '../facts.ts';
+import type { Simulation } from './simulate.ts';
+import { withConfirmation } from '../../../../decide/nodes/simulate-confirmation.ts';
+import { ruleOf } from '../../../../model/gate-rules.ts';
+import { INTERNAL } from '../../../../model/internal.ts';
+
+export type ManualOutcome = Pick<
+  Consequence,
+  'outcome' | 'decision' | 'action' | 'twoCopies' | 'commands' | 'needsConfirmation' | 'stuck'
+>;
+
+/** The commands that let the failover proceed: confirming the node is off, a manual failover, accepting a loss. */
+export function findManualSteps(
+  { inventory, neighbours, pendingCopies }: Pick<DecideInput, 'inventory' | 'neighbours' | 'pendingCopies'>,
+  facts: DoctorFacts,
+  guest: ProtectedGuest,
+  node: string,
+  supposed: Simulation,
+  first: Decision,
+): ManualOutcome {
+  const cluster = first.current?.cluster ?? guest.cluster;
+  // Decide on one guest at a time, as an operator's commands do. Re-evaluating all other guests for each one would take
+  // hours in a large fleet.
+  const alone = { ...inventory, guests: { [guest.name]: guest } };
+  let { observation } = supposed;
+  let request: FailoverRequest | undefined;
+  let confirmed = false;
+  let decision = first;
+  // Each round satisfies one gate, and an operator can satisfy at most three.
+  for (let round = 0; round < 4 && decision.kind !== 'failover'; round += 1) {
+    const failedGate = decision.gates.find((g) => !g.ok);
+    if (
+      request === undefined &&
+      (failedGate === undefined || ruleOf(failedGate).allowsManualFailover === true)
+    )
+      request = { container: guest.name, mode: 'by-hand' };
+    else if (failedGate === undefined) break;
+    else if (failedGate.confirms === `${cluster}/${node}` && !confirmed) {
+      confirmed = true;
+      observation =
+        withConfirmation({ inventory, observation, now: facts.at }, { cluster, node }) ?? observation;
+    } else if (failedGate[INTERNAL]?.acceptable !== undefined && request?.backup === undefined)
+      request = { container: guest.name, mode: 'by-hand', backup: failedGate[INTERNAL].acceptable };
+    else break;
+    const [next] = decide({
+      inventory: alone,
+      neighbours,
+      observation,
+      state: supposed.state,
+      now: facts.at,
+      busy: new Map(),
+      pendingCopies,
+      request,
+    });
+    if (next === undefined) break;
+    decision = next;
+  }
+  const failedGate = decision.gates.find((g) => !g.ok) ?? null;
+  const done = decision.kind === 'failover';
+  return {
+    outcome: done ? 'by-hand' : 'blocked',
+    decision: first,
+    action: decision.action,
+    twoCopies: reliesOnOfflineStatus(decision),
+    commands: done
+      ? [
+          ...(confirmed ? [`proxwarden fence confirm ${cluster}/${node}`] : []),
+          ...(request === undefined ? [] : [manualFailoverCommand(guest.name, request)]),
+        ]
+      : [],
+    needsConfirmation: done && confirmed,
+    stuck: done ? (first.gates.find((g) => !g.ok) ?? null) : failedGate,
+  };
+}
+
+function manualFailoverCommand(name: string, { backup }: FailoverRequest): string {
+  const loss =
+    backup === undefined
+      ? ''
+      : ` --backup ${backup.volid} --accept-data-loss ${Math.ceil(backup.acceptAgeMs / 3_600_000)}h`;
+  return `proxwarden failover ${name}${loss}`;
+}
+
+/** Whether the decision relies only on the other nodes reporting the failed node offline. */
+export function reliesOnOfflineStatus(decision: Decision): boolean {
+  return (
+    decision.action !== null &&
+    !decision.action.sourceAlive &&
+    decision.action.fence.length === 0 &&
+    decision.gates.some((g) => g.ok && g.level === 1)
+  );
+}

@@ -1,0 +1,82 @@
+/** Estimates each guest's recovery time after a node failure, from durations measured in this installation. Pure. */
+import type { ProtectedGuest, Inventory } from '../../../../model/inventory/inventory.ts';
+import { hasOnlyStatusCheck } from '../../../../model/inventory/status-only-check.ts';
+import { measuredIntervalMs } from '../../../../decide/health/poll-rate.ts';
+import { createEstimator } from '../../../../decide/times/estimates.ts';
+import { estimateRecoveryTimes, type QueuedFailover } from './queue.ts';
+import type { Consequence } from './consequences.ts';
+import type { DoctorFacts } from '../facts.ts';
+import { addTo } from '../../../../util/lists.ts';
+
+export interface RecoveryTime {
+  /** Milliseconds since the node failed; for a manual failover, since the operator's confirmation. */
+  readonly ms: number;
+  /** False: the time until the service responds has never been measured, so `ms` ends when the guest is running. */
+  readonly answers: boolean;
+}
+
+/**
+ * Adds recovery times to the consequences of a node failure. All guests of a node are estimated together, since they
+ * share a queue.
+ */
+export function withRecoveryTimes(
+  inventory: Inventory,
+  facts: DoctorFacts,
+  found: readonly Consequence[],
+): readonly Consequence[] {
+  const times = createEstimator(facts.journals ?? []);
+  const sizes = new Map(facts.observation.backups.map(({ volid, size }) => [volid, size]));
+  // While all guests are healthy, services are polled between runs, and a run starts as soon as one stops responding.
+  const pollIntervalMs = facts.state.everyMs ?? measuredIntervalMs(facts.state.recentRuns) ?? 0;
+  const turns = new Map<string, QueuedFailover[]>();
+  const estimates = new Map<Consequence, QueuedFailover['way']>();
+  // A manual failover starts when the operator confirms it.
+  const keyOf = ({ cluster, node, outcome }: Consequence): string => `${cluster}/${node} ${outcome}`;
+  const priorityOf = ({ container }: Consequence): number => inventory.guests[container]?.priority ?? 0;
+  for (const consequence of found.toSorted((a, b) => priorityOf(a) - priorityOf(b))) {
+    const guest = inventory.guests[consequence.container];
+    if (consequence.event !== 'node-dies' || consequence.action === null || guest === undefined) continue;
+    const { target, from, takes, volid } = consequence.action;
+    const estimate = times.wayBack(
+      consequence.action,
+      sizes.get(volid ?? '') ?? null,
+      hasOnlyStatusCheck(guest),
+    );
+    if (estimate === null) continue;
+    estimates.set(consequence, estimate);
+    const manual = consequence.outcome === 'by-hand';
+    const everyMs = Math.max(guest.intervalMs, pollIntervalMs);
+    addTo(turns, keyOf(consequence), {
+      container: consequence.container,
+      manual,
+      alone: consequence.twoCopies,
+      noticedMs: manual ? 0 : detectionMs(guest, everyMs),
+      everyMs,
+      target: `${target.cluster}/${target.node}`,
+      storage: `${from.cluster}/${takes?.backups ?? ''}`,
+      way: estimate,
+    });
+  }
+  const recoveryTimes = new Map(
+    [...turns].map(([key, those]) => [key, estimateRecoveryTimes(those, inventory.limits)]),
+  );
+  return found.map((consequence) => {
+    const ms = recoveryTimes.get(keyOf(consequence))?.get(consequence.container);
+    const estimate = estimates.get(consequence);
+    // The queue does not know that this guest waits for others, so their time is added.
+    const waitMs = Math.max(
+      0,
+      ...(consequence.after ?? []).flatMap((name) =>
+        [...recoveryTimes.values()].flatMap((all) => all.get(name) ?? []),
+      ),
+    );
+    return ms === undefined || estimate === undefined
+      ? consequence
+      : { ...consequence, back: { ms: waitMs + ms, answers: estimate.answers } };
+  });
+}
+
+/** The time to detect a node failure: the next poll comes within one interval, followed by the node's grace period. */
+function detectionMs({ failureThreshold, nodeGraceMs }: ProtectedGuest, everyMs: number): number {
+  return Math.max(failureThreshold * everyMs, everyMs + nodeGraceMs);
+}

@@ -1,0 +1,248 @@
+/**
+ * Builds simulated observations: the real one, changed as if a node had failed, a service hung or the network were
+ * partitioned. The regular decision functions then run on them. Pure.
+ */
+import { checkedAddresses } from '../../../../decide/canaries.ts';
+import { detailOfCopy } from '../../../../model/cluster/guest-lookup.ts';
+import type { ProtectedGuest, Inventory } from '../../../../model/inventory/inventory.ts';
+import type { ProbeSpec } from '../../../../model/inventory/probe.ts';
+import { hasOnlyStatusCheck } from '../../../../model/inventory/status-only-check.ts';
+import { emptyGuestState, type State } from '../../../../model/state/state.ts';
+import { assess } from '../../../../decide/decide.ts';
+import type { ClusterView, Observation, ProbeResult } from '../../../../model/cluster/observation.ts';
+import type { Copy } from '../../../../model/decision.ts';
+import { isGuestStoppedManually, stoppedCopyKey } from '../../../../decide/health/manual-stop.ts';
+import { MIN_OFFLINE_MS } from '../../../../decide/proof/proof.ts';
+import { withLastKnownMembers } from '../../../../decide/nodes/unreachable-cluster.ts';
+import type { DoctorFacts } from '../facts.ts';
+import { survivorWithout } from './surviving-node.ts';
+import { addressesOnNode } from '../dependencies/addresses.ts';
+import { probeHost } from '../../../../model/inventory/probe.ts';
+import { viewWithoutQuorum, viewWithoutNode } from './without-node.ts';
+import { withSimulatedWitness } from '../cluster/pair.ts';
+
+export interface Simulation {
+  readonly observation: Observation;
+  readonly state: State;
+}
+
+/** The current copy of each guest; null: it is not visible. */
+export function currentCopies(inventory: Inventory, facts: DoctorFacts): ReadonlyMap<string, Copy | null> {
+  return new Map(
+    assess(inventory, facts.observation, facts.state).map((a) => [a.guest.name, a.copies.current]),
+  );
+}
+
+/** The nodes that the other nodes already report as down. */
+export function offlineNodes(view: ClusterView | undefined): string[] {
+  if (view?.leftAlone !== undefined) return [view.leftAlone.other];
+  return view?.nodes.flatMap(({ name, online }) => (online ? [] : [name])) ?? [];
+}
+
+/** The node is off. It and its guests don't respond, and the other nodes report it offline if they keep quorum. */
+export function simulateNodeFailure(
+  inventory: Inventory,
+  facts: DoctorFacts,
+  cluster: string,
+  node: string,
+): Simulation {
+  const where = currentCopies(inventory, facts);
+  const lost = (name: string): boolean => {
+    const at = where.get(name);
+    return at?.cluster === cluster && at.node === node;
+  };
+  const lostAddresses = addressesOnNode(facts, cluster, node);
+  const observation = simulateObservation(inventory, facts, lost, (spec) =>
+    lostAddresses.has(probeHost(spec)),
+  );
+  const state = withFailuresCounted(inventory, facts, lost);
+  const view = observation.clusters[cluster];
+  if (view !== undefined && !offlineNodes(view).includes(node))
+    observation.clusters[cluster] = withLastKnownMembers(
+      viewWithoutNode(
+        view,
+        node,
+        facts.clusters[cluster],
+        facts.at,
+        survivorWithout(inventory, facts, cluster, node),
+      ),
+      state,
+    );
+  const failed = observation.clusters[cluster];
+  if (failed !== undefined && failed !== view)
+    observation.clusters[cluster] = withSimulatedWitness(failed, inventory.clusters[cluster], facts);
+  dropLocalBackups(observation, facts.observation, cluster);
+  // The runs that counted the failures got no response from the node either.
+  state.silent[`${cluster}/${node}`] = { since: facts.at - MIN_OFFLINE_MS, at: facts.at };
+  return { observation, state };
+}
+
+/** The node's corosync link is cut. The node keeps running, and ProxWarden still reaches it and its services. */
+export function simulateNodePartition(
+  inventory: Inventory,
+  facts: DoctorFacts,
+  cluster: string,
+  node: string,
+): Simulation {
+  const observation = simulateObservation(
+    inventory,
+    facts,
+    () => false,
+    () => false,
+  );
+  const before = observation.clusters[cluster];
+  if (before !== undefined) {
+    const view = viewWithoutNode(before, node, facts.clusters[cluster], facts.at);
+    observation.clusters[cluster] = {
+      ...view,
+      endpoints: view.endpoints.map((e) =>
+        e.node === node ? { ...e, ok: true, error: null, quorate: false, online: [node] } : e,
+      ),
+    };
+  }
+  return { observation, state: withFailuresCounted(inventory, facts, () => true) };
+}
+
+/** The ProxWarden host reaches nothing at all, or only nodes without quorum. */
+export function simulateHostPartition(inventory: Inventory, facts: DoctorFacts): Simulation {
+  const observation = simulateObservation(
+    inventory,
+    facts,
+    () => true,
+    () => true,
+  );
+  for (const view of Object.values(observation.clusters))
+    observation.clusters[view.cluster] = viewWithoutQuorum(view, 'no response', () => true);
+  return { observation, state: withFailuresCounted(inventory, facts, () => true) };
+}
+
+/** The guest runs on an online node, but its service does not respond. `restarted`: a restart has been tried. */
+export function simulateServiceFailure(
+  inventory: Inventory,
+  facts: DoctorFacts,
+  guest: ProtectedGuest,
+  restarted: boolean,
+): Simulation {
+  // A hung service goes undetected unless the guest has a service check.
+  const hung = (name: string): boolean => name === guest.name && !hasOnlyStatusCheck(guest);
+  const observation = simulateObservation(inventory, facts, hung, () => false);
+  const at = currentCopies(inventory, facts).get(guest.name);
+  const view = at === null || at === undefined ? undefined : observation.clusters[at.cluster];
+  if (view !== undefined)
+    view.details = view.details.map((d) =>
+      d.vmid === at?.vmid && d.node === at.node ? { ...d, status: 'running', lock: null, lastTask: null } : d,
+    );
+  const state = withFailuresCounted(inventory, facts, hung);
+  const record = state.containers[guest.name];
+  if (record !== undefined) record.restartedAt = restarted ? facts.at : null;
+  return { observation, state };
+}
+
+/** Copies the observation with fresh timestamps, and fails the checks of the `failing` guests and of lost canaries. */
+function simulateObservation(
+  inventory: Inventory,
+  facts: DoctorFacts,
+  failing: (guest: string) => boolean,
+  lostAddresses: (canary: ProbeSpec) => boolean,
+): Observation {
+  const { at } = facts;
+  const { observation } = facts;
+  const quiet = new Set(
+    Object.values(inventory.clusters)
+      .flatMap((c) => c.canaries)
+      .filter(lostAddresses)
+      .map((spec) => spec.label),
+  );
+  const probes: Record<string, ProbeResult[]> = {};
+  for (const [name, results] of Object.entries(observation.probes))
+    probes[name] = results.map((probe) => (failing(name) ? asUnresponsive(probe) : asPassing(probe)));
+  return {
+    ...observation,
+    at,
+    canaries: observation.canaries.map((probe) => (quiet.has(probe.probe) ? asUnresponsive(probe) : probe)),
+    probes,
+    clusters: Object.fromEntries(
+      Object.entries(observation.clusters).map(([name, view]) => [
+        name,
+        { ...view, at, details: view.details.map((d) => ({ ...d, readAt: at })) },
+      ]),
+    ),
+  };
+}
+
+export function asUnresponsive(probe: ProbeResult): ProbeResult {
+  return { ...probe, ok: false, answered: false, latencyMs: null, reason: 'no response' };
+}
+
+/** Makes a failing check pass. The real failure has a separate finding, and the simulation is about other events. */
+function asPassing(probe: ProbeResult): ProbeResult {
+  return { ...probe, ok: true, answered: true, reason: 'answers' };
+}
+
+/** The state after the failures have been counted, with the identities that the guests' configs show. */
+function withFailuresCounted(
+  inventory: Inventory,
+  facts: DoctorFacts,
+  counts: (guest: string) => boolean,
+): State {
+  const state = structuredClone(facts.state);
+  for (const { cluster, nodes } of Object.values(facts.observation.clusters))
+    for (const { name, online } of nodes) if (online) state.lastSeenOnline[`${cluster}/${name}`] = facts.at;
+  // By then, a node that has just recovered has been responding for long enough.
+  for (const entry of Object.values(state.returned ?? {})) entry.at = 0;
+  for (const { guest, copies, verdict } of assess(inventory, facts.observation, facts.state)) {
+    const record = (state.containers[guest.name] ??= emptyGuestState());
+    const { current } = copies;
+    const isOff = current !== null && isGuestStoppedManually(verdict);
+    record.stoppedByHand = isOff ? verdict.reason : null;
+    if (isOff) record.stoppedCopy = stoppedCopyKey(current);
+    if (counts(guest.name)) {
+      record.failures = Math.max(record.failures, guest.failureThreshold);
+      record.streak = { kind: 'failing', since: 0 };
+    }
+    if (current === null) continue;
+    record.current ??= current;
+    const detail = detailOfCopy(facts.observation, current);
+    if (detail !== undefined && !detail.onboot) {
+      const place = `${current.cluster}/${current.node}`;
+      record.onbootOff[`${place}/${current.vmid}`] = detail.readAt;
+      state.lastSeenOnline[place] = detail.readAt;
+    }
+    if (detail !== undefined)
+      record.identity = {
+        cluster: current.cluster,
+        vmid: current.vmid,
+        macs: detail.macs,
+        ips: detail.ips,
+        ...checkedAddresses(guest, detail),
+        onboot: detail.onboot,
+        memMax: detail.memMax,
+        readAt: detail.readAt,
+      };
+  }
+  for (const { cluster, via, standalone, nodes } of Object.values(facts.observation.clusters))
+    if (via !== null)
+      state.clusters[cluster] = {
+        at: facts.at,
+        standalone,
+        nodes: nodes.map(({ name, ip }) => ({ name, ip: ip ?? null })),
+      };
+  return state;
+}
+
+/** Removes backups on storages that no remaining node sees, since they can't be used. */
+function dropLocalBackups(supposed: Observation, real: Observation, cluster: string): void {
+  const view = supposed.clusters[cluster];
+  if (view === undefined) return;
+  const seen = (v: ClusterView | undefined, storage: string): string | undefined => {
+    const onlineNames = new Set(v?.nodes.filter((n) => n.online && n.apiAnswers === true).map((n) => n.name));
+    return v?.storages.find((s) => s.storage === storage && s.active && onlineNames.has(s.node))?.node;
+  };
+  supposed.backups = supposed.backups.filter((backup) => {
+    if (backup.cluster !== cluster) return true;
+    const now = seen(view, backup.storage);
+    const shared = view.storages.find((s) => s.storage === backup.storage)?.shared ?? false;
+    // A local storage on another node is a different one, even with the same name.
+    return now !== undefined && (shared || now === seen(real.clusters[cluster], backup.storage));
+  });
+}
