@@ -135,21 +135,21 @@ function backupsOfEarlierCopies(backups: readonly BackupView[], rules: BackupRul
 function integrityProblem(backup: BackupView, { guest, now, named }: BackupRules): BackupProblem {
   const never = (why: string): BackupProblem => ({ why, loss: false });
   if (named !== undefined && archiveOf(backup.volid) !== archiveOf(named.volid))
-    return never('another one was named');
+    return never('another backup was requested');
   const { storage } = guestForCluster(guest, backup.cluster).backup;
   if (backup.storage !== storage) return never(`not on ${storage}`);
-  if (backup.unfinished !== null) return never(`not finished: ${backup.unfinished}`);
+  if (backup.unfinished !== null) return never(`incomplete (${backup.unfinished})`);
   // An operator may deliberately name a damaged backup.
   if (backup.damaged !== null && named === undefined)
-    return never(`damaged: restores break off in it (${backup.damaged})`);
+    return never(`damaged, so restores fail (${backup.damaged})`);
   const made = createdAtByHostClock(backup);
   if (made > now + CLOCK_SLACK_MS && !isClockInDoubt(backup, now))
     return never(
-      `made ${formatDuration(made - now)} in the future: check the clocks and the time zones of the nodes`,
+      `dated ${formatDuration(made - now)} in the future; check the clocks and time zones of the nodes`,
     );
-  if (backup.verification === 'failed') return never('its verification failed');
+  if (backup.verification === 'failed') return never('verification failed');
   if (guest.backup.requireVerified && backup.verification !== 'ok')
-    return never('not verified, and the inventory demands it');
+    return never('not verified, but backup.requireVerified is set');
   return backup.archived === null ? never(backup.problem ?? 'its config has not been read') : null;
 }
 
@@ -158,7 +158,7 @@ function currentCopyProblem(backup: BackupView, rules: BackupRules): BackupProbl
   const { guest, current, macs, named } = rules;
   const why = postdatesCopy(backup, current)
     ? identityProblem(backup.archived, current, macs, guest.name)
-    : `made before this copy (epoch ${current.epoch}) came into being`;
+    : `older than the current copy (generation ${current.epoch})`;
   if (why !== null) return { why, loss: false };
   if (macs.length === 0 && named === undefined) return { why: NO_MACS, loss: false, isUnclaimed: true };
   return ageProblem(backup, rules);
@@ -173,11 +173,14 @@ function earlierCopyProblem(backup: BackupView, rules: BackupRules): BackupProbl
   const whose = identifyBackup(backup, rules);
   const isUnclaimed = named !== undefined && 'why' in whose && whose.isUnclaimed === true;
   if (whose.kind !== 'retired' && !isUnclaimed)
-    return { why: 'why' in whose ? whose.why : `it is of epoch ${whose.epoch}`, loss: false };
+    return { why: 'why' in whose ? whose.why : `belongs to generation ${whose.epoch}`, loss: false };
   const isOrigin = current.source !== undefined && archiveOf(backup.volid) === archiveOf(current.source);
   return isOrigin || named !== undefined
     ? ageProblem(backup, rules)
-    : { why: 'it is of an earlier copy, and older than what the current one began with', loss: true };
+    : {
+        why: 'belongs to an earlier copy, and is older than the backup that the current copy was restored from',
+        loss: true,
+      };
 }
 
 function identityProblem(
@@ -189,12 +192,12 @@ function identityProblem(
   if (archived === null) return 'its config has not been read';
   const { lineage } = archived;
   if (lineage !== null && (lineage.container !== name || !isEpochOfCopy(current, lineage.epoch)))
-    return `it is of ${lineage.container}, epoch ${lineage.epoch}`;
+    return `belongs to ${lineage.container}, generation ${lineage.epoch}`;
   // A clone of the whole cluster has the same names, vmids and MACs, and perhaps the same datastore.
   if (lineage !== null && lineage.cluster !== current.cluster)
-    return `it is of a ${name} in cluster ${lineage.cluster}`;
+    return `belongs to another guest named ${name} in cluster ${lineage.cluster}`;
   if (lineage === null && !isEpochOfCopy(current, 0))
-    return `it lacks the lineage line of epoch ${current.epoch}`;
+    return `lacks the lineage line of generation ${current.epoch}`;
   return macs.length === 0 ? null : macMismatch(archived.macs, macs);
 }
 
@@ -223,7 +226,7 @@ export function backupAgeText(
     formatDuration,
   );
   const long = rules.now - (rules.wroteUntil ?? rules.now) >= MENTION_SILENCE_AFTER_MS;
-  return long ? `${age} old (${then} when its node fell silent)` : `${age} old`;
+  return long ? `${age} old (${then} when its node stopped responding)` : `${age} old`;
 }
 
 /** The request with which an operator accepts this backup and its data loss. */

@@ -50,5 +50,5 @@ export function isClockInDoubt({ at, clock }: Pick<BackupView, 'at' | 'clock'>, 
 
 export function clockSkewText({ at, clock }: Pick<BackupView, 'at' | 'clock'>, now: number): string {
   const aheadMs = clock?.aheadMs ?? 0;
-  return `made ${formatDuration(at - now)} in the future by the clock of this machine, which is ${formatDuration(Math.abs(aheadMs))} ${aheadMs > 0 ? 'behind' : 'ahead of'} that of the nodes`;
+  return `dated ${formatDuration(at - now)} in the future by the clock of the ProxWarden host, which is ${formatDuration(Math.abs(aheadMs))} ${aheadMs > 0 ? 'behind' : 'ahead of'} the nodes`;
 }

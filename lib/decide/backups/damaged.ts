@@ -106,5 +106,5 @@ export function suspiciousSize(backup: BackupView, all: readonly BackupView[]): 
     .toSorted((a, b) => a - b);
   const middle = sizes[Math.floor(sizes.length / 2)];
   if (sizes.length < 2 || middle === undefined || backup.size >= middle * MIN_SIZE_RATIO) return null;
-  return `it has ${formatSize(backup.size)}, those beside it ${formatSize(middle)}: it may be cut short`;
+  return `the backup may be truncated (${formatSize(backup.size)}, while the others are about ${formatSize(middle)})`;
 }

@@ -13,13 +13,13 @@ export function encryptionKeyProblem(
   if (encrypted === null) return null;
   const { storage, encryptionKey } = definition;
   if (encryptionKey === null)
-    return `it is encrypted, and storage ${storage} has no encryption key in this cluster`;
+    return `the backup is encrypted, but storage ${storage} has no encryption key in this cluster`;
   const [made, held] = [normalizeFingerprint(encrypted), normalizeFingerprint(encryptionKey)];
   // `1` stands for a key with an unknown fingerprint; a short fingerprint is a prefix of the long one.
   const length = Math.min(made.length, held.length);
   return length < 8 || made.slice(0, length) === held.slice(0, length)
     ? null
-    : `it is encrypted with key ${shortFingerprint(made)}, and storage ${storage} has key ${shortFingerprint(held)} in this cluster`;
+    : `the backup is encrypted with key ${shortFingerprint(made)}, but storage ${storage} has key ${shortFingerprint(held)} in this cluster`;
 }
 
 function normalizeFingerprint(fingerprint: string): string {

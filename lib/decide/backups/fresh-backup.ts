@@ -40,42 +40,46 @@ export function freshBackupGate(
   const storage = view.storages.find((s) => s.node === node && s.storage === id);
   const fix = `compare backup.storage with \`pvesm status\` on ${node}; the token needs Datastore.Audit on it`;
   if (storage === undefined)
-    return fail('backup', `${node} can't see the backup storage ${id}, so no fresh one can be made`, fix);
+    return fail(
+      'backup',
+      `the backup storage ${id} is not available on ${node}, so no fresh backup can be created`,
+      fix,
+    );
   if (!storage.active)
-    return fail('backup', `storage ${id} is not active on ${node}, so no fresh one can be made`, fix);
+    return fail('backup', `storage ${id} is not active on ${node}, so no fresh backup can be created`, fix);
   if (!storage.content.includes('backup'))
     return fail(
       'backup',
-      `storage ${id} takes no backups (its content is ${storage.content.join(', ')})`,
+      `storage ${id} does not accept backups (its content types are ${storage.content.join(', ')})`,
       fix,
     );
   const missing = excludedDataPaths(view, node);
-  const without = `/etc/vzdump.conf of ${node} leaves ${missing.join(', ')} out of every backup`;
+  const without = `/etc/vzdump.conf on ${node} excludes ${missing.join(', ')} from every backup`;
   if (missing.length > 0 && !failover.acceptLoss.includes('exclude-path'))
     return fail(
       'backup',
-      `${without}, so the copy would come up without it`,
-      `take it out of exclude-path there; if ${name} has nothing there that matters, failover.acceptLoss: [exclude-path] says so`,
+      `${without}, so the copy would lack that data`,
+      `remove the path from exclude-path; if ${name} has no important data there, set failover.acceptLoss: [exclude-path]`,
     );
   const lost = backupAtRiskOfPruning(record, backups);
   if (lost !== null)
     return fail(
       'backup',
-      `the fresh one would push out ${lost.volid}, the last one from before the outage: ${id} keeps no more, and it can't be protected (${lost.why})`,
-      `protect it in Proxmox's list of backups, or let ${id} keep one more`,
+      `after a fresh backup, the retention of ${id} would prune ${lost.volid}, which is the last backup from before the outage and cannot be protected (${lost.why})`,
+      `protect that backup in Proxmox VE, or raise the retention of ${id} by one`,
     );
   const made = pass(
     'backup',
-    `a fresh one is made on ${id} once it is stopped${missing.length === 0 ? '' : `; ${without}, which the inventory accepts`}`,
+    `a fresh backup will be created on ${id} once the guest is stopped${missing.length === 0 ? '' : `; ${without}, which the inventory accepts`}`,
   );
   const full = backupSpaceProblem(view, id, current, backups);
   return full === null
     ? made
     : fail(
         'backup',
-        `storage ${id} has ${full}: the source would be stopped for nothing`,
+        `storage ${id} has ${full}, so the backup would fail`,
         keep === null
-          ? `free space on ${id}: \`proxwarden backup list ${name}\` shows what it holds`
+          ? `free space on ${id}; \`proxwarden backup list ${name}\` shows the backups`
           : `free space on ${id}, for example with \`proxwarden backup prune ${name}\``,
       );
 }
@@ -108,7 +112,7 @@ export function backupSpaceProblem(
   const need = incremental ? 1 : last !== undefined ? last.size * GROWTH_FACTOR : used;
   if (free === null || need === null || free >= need) return null;
   const why = incremental
-    ? 'it is full'
-    : `the new backup may need ${formatSize(need)} (${last === undefined ? 'what its disk holds' : `the last one was ${formatSize(last.size)}`})`;
+    ? 'is full'
+    : `the new backup may need ${formatSize(need)} (${last === undefined ? 'the used space on its disk' : `the last one was ${formatSize(last.size)}`})`;
   return `${formatSize(free)} free, and ${why}`;
 }

@@ -33,7 +33,7 @@ export function identifyBackup(backup: BackupView, { guest, current, macs }: Bac
   if ((backup.type ?? 'lxc') !== (current.type ?? 'lxc'))
     return {
       kind: 'foreign',
-      why: `it is of ${backup.type === 'qemu' ? 'a virtual machine' : 'a container'} with that vmid`,
+      why: `belongs to ${backup.type === 'qemu' ? 'a VM' : 'a container'} with the same vmid`,
     };
   if (archived === null)
     return { kind: 'unknown', why: backup.problem ?? backup.unfinished ?? 'its config has not been read' };
@@ -41,17 +41,20 @@ export function identifyBackup(backup: BackupView, { guest, current, macs }: Bac
   if (lineage !== null && (lineage.container !== guest.name || lineage.vmid !== backup.vmid))
     return {
       kind: 'foreign',
-      why: `it is of ${lineage.container}, epoch ${lineage.epoch} (${guestLabel({ ...lineage, type: backup.type })})`,
+      why: `belongs to ${lineage.container}, generation ${lineage.epoch} (${guestLabel({ ...lineage, type: backup.type })})`,
     };
   // The guest's copies cannot be in that cluster, so the backup is of another guest with the same name.
   if (lineage !== null && ![backup.cluster, ...clustersOf(guest, undefined)].includes(lineage.cluster))
-    return { kind: 'foreign', why: `it is of a ${guest.name} in cluster ${lineage.cluster}` };
+    return {
+      kind: 'foreign',
+      why: `belongs to another guest named ${guest.name} in cluster ${lineage.cluster}`,
+    };
   if (macs.length === 0) return { kind: 'unknown', why: NO_MACS, isUnclaimed: true };
   const other = macMismatch(archived.macs, macs);
   if (other !== null) return { kind: 'foreign', why: other };
   const epoch = lineage?.epoch ?? (backup.vmid === guest.vmid ? 0 : null);
   if (epoch === null)
-    return { kind: 'unknown', why: `${guestLabel(backup)} is no original, and it lacks a lineage line` };
+    return { kind: 'unknown', why: `${guestLabel(backup)} is not the original, and has no lineage line` };
   if (epoch < current.epoch && !isEpochOfCopy(current, epoch)) return { kind: 'retired', epoch };
   const there = lineage === null || lineage.cluster === current.cluster;
   if (
@@ -61,7 +64,7 @@ export function identifyBackup(backup: BackupView, { guest, current, macs }: Bac
     postdatesCopy(backup, current)
   )
     return { kind: 'current', epoch };
-  return { kind: 'unknown', why: `it is of epoch ${epoch}, and not of the current copy` };
+  return { kind: 'unknown', why: `belongs to generation ${epoch}, not to the current copy` };
 }
 
 /**
@@ -108,7 +111,7 @@ export function knownMacs(
 }
 
 export const NO_MACS =
-  "ProxWarden can't tell whose it is: no MAC address is known (name them with `macs:` in the inventory)";
+  'it cannot be matched to the guest because no MAC address is known (set `macs:` in the inventory)';
 
 /**
  * Why the archived interfaces don't belong to a guest with the `known` MAC addresses; null: they do. One common address
@@ -119,8 +122,8 @@ export function macMismatch(archived: readonly string[], known: readonly string[
   const inside = archived.map((mac) => mac.toUpperCase());
   if (inside.some((mac) => wanted.has(mac))) return null;
   if ([...inside, ...wanted].some(isSmbiosUuid))
-    return `it has another identity: ${inside.join(', ') || 'none'}, wanted ${[...wanted].join(', ')} (if both belong to this guest, list both under \`macs:\`)`;
+    return `it has a different identity (found ${inside.join(', ') || 'none'}, expected ${[...wanted].join(', ')}); if both belong to this guest, list both under \`macs:\``;
   return inside.length === 0
-    ? `ProxWarden can't tell whose it is: it holds no network card, wanted MAC ${[...wanted].join(', ')}`
-    : `it is of another guest: MAC ${inside.join(', ')}, wanted ${[...wanted].join(', ')} (if that was its own before, name both under \`macs:\`)`;
+    ? `it cannot be matched to the guest because it has no network interface (expected MAC ${[...wanted].join(', ')})`
+    : `it belongs to another guest (found MAC ${inside.join(', ')}, expected ${[...wanted].join(', ')}); if the guest's MAC has changed, list both under \`macs:\``;
 }

@@ -14,13 +14,13 @@ export function backupBusyGate(
 ): Gate | null {
   const other = dumps.find((dump) => dump.node === node);
   if (other === undefined) return null;
-  const why = `${runningBackupText(other)}, and a node makes one at a time`;
+  const why = `${runningBackupText(other)}, and a node runs only one backup at a time`;
   return request === undefined
-    ? waitGate('busy', why, 'wait until it is over, or stop its task')
-    : pass('busy', `${why}: ${guestLabel({ vmid, type })} runs on until it is next`);
+    ? waitGate('busy', why, 'wait for the backup to finish, or stop its task')
+    : pass('busy', `${why}; ${guestLabel({ vmid, type })} keeps running until its backup can start`);
 }
 
-/** `pve1 is making a backup of guest 110`. */
+/** `pve1 is running a backup of guest 110`. */
 export function runningBackupText({ node, guest }: NonNullable<ClusterView['dumps']>[number]): string {
-  return `${node} is making ${guest === '' ? 'the backups of a job' : `a backup of guest ${guest}`}`;
+  return `${node} is running ${guest === '' ? 'a backup job' : `a backup of guest ${guest}`}`;
 }

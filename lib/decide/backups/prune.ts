@@ -49,10 +49,11 @@ export function prunePlan(backups: readonly BackupView[], rules: PruneRules): Pr
     const reason = spared.get(backup) ?? retainedBy[candidates.indexOf(backup)] ?? null;
     if (reason !== null)
       return { backup, remove: false, why: reason, isProtected: backup.protected && !isInUse(backup, rules) };
-    if (sound === null) return { backup, remove: false, why: 'no backup of it is sound: nothing is removed' };
+    if (sound === null)
+      return { backup, remove: false, why: 'the guest has no usable backup, so nothing is removed' };
     if (backup === sound)
-      return { backup, remove: false, why: 'the newest usable one: a failover would use it' };
-    return { backup, remove: true, why: 'the policy does not keep it' };
+      return { backup, remove: false, why: 'the newest usable backup, needed for a failover' };
+    return { backup, remove: true, why: 'outside the retention policy' };
   });
 }
 
@@ -97,18 +98,18 @@ function exemptionReason(
 ): string | null {
   if (isInUse(backup, rules)) return 'in use by an operation';
   if (backup.protected) return 'protected';
-  if (backup.unfinished !== null) return `not finished: ${backup.unfinished}`;
+  if (backup.unfinished !== null) return `incomplete (${backup.unfinished})`;
   if (createdAtByHostClock(backup) > rules.now + CLOCK_SLACK_MS)
-    return 'made in the future: check the clocks';
+    return 'dated in the future; check the clocks';
   const whose = identifyBackup(backup, rules);
   if (whose.kind === 'retired' && !isCoveredBySuccessor(backup, successors.get(whose.epoch)))
-    return `of a retired copy (epoch ${whose.epoch}), and it may hold what is nowhere else`;
+    return `belongs to a retired copy (generation ${whose.epoch}), and may contain data that exists nowhere else`;
   if (whose.kind !== 'current' && whose.kind !== 'retired') return whose.why;
   if (backup.verification === 'failed')
-    return 'its verification failed: it does not count, remove it by hand';
+    return 'verification failed, so it does not count toward retention; remove it manually';
   const notes = parseBackupNotes(backup.notes);
   const ours = notes !== null && notes.container === rules.guest.name && notes.epoch === whose.epoch;
-  return ours || rules.all ? null : 'not made by ProxWarden: only --all prunes it';
+  return ours || rules.all ? null : 'not created by ProxWarden; pruned only with --all';
 }
 
 const HOUR_MS = 3_600_000;

@@ -25,7 +25,7 @@ export function newerReplicaText(
     .filter(({ vmid }) => vmid === copy.vmid)
     .toSorted((a, b) => b.syncedAt - a.syncedAt);
   if (newest === undefined || newest.syncedAt <= backupAt) return null;
-  return `the replica of ${guestLabel(copy)} on ${newest.target} (job ${newest.job}) is at least ${formatSpan(newest.syncedAt - backupAt)} newer than the backup, and ProxWarden neither uses nor changes it`;
+  return `the replica of ${guestLabel(copy)} on ${newest.target} (job ${newest.job}) is at least ${formatSpan(newest.syncedAt - backupAt)} newer than the backup, but ProxWarden does not use or change replicas`;
 }
 
 /**
@@ -46,7 +46,7 @@ export function missingReplication(
   if (old === undefined || target == null) return null;
   const schedule = old.schedule === null ? '' : ` --schedule '${old.schedule}'`;
   const first = isOnZfs ? '' : 'move its disks to a ZFS storage, then ';
-  return `${guestLabel(copy)}, the current copy of ${guest.name}, is not replicated, since job ${old.id} stays with ${guestLabel({ ...copy, vmid: old.vmid })}: ${first}on ${copy.node}, run \`pvesr create-local-job ${copy.vmid}-0 ${target}${schedule}\``;
+  return `${guestLabel(copy)}, the current copy of ${guest.name}, is not replicated because job ${old.id} belongs to ${guestLabel({ ...copy, vmid: old.vmid })}; ${first}run \`pvesr create-local-job ${copy.vmid}-0 ${target}${schedule}\` on ${copy.node}`;
 }
 
 /**
@@ -58,7 +58,7 @@ export function replicationObstacle(jobs: readonly ReplicationJob[], vmid: numbe
   const remaining = own.filter(({ isBeingRemoved }) => !isBeingRemoved);
   if (own.length === 0) return null;
   if (remaining.length === 0)
-    return `Proxmox VE is still removing its replication job ${own.map(({ id }) => id).join(', ')}: \`pvesr status\` on its node shows the progress`;
+    return `Proxmox VE is still removing its replication job ${own.map(({ id }) => id).join(', ')}; \`pvesr status\` on its node shows the progress`;
   const command = remaining.map(({ id }) => `pvesr delete ${id}`).join(' && ');
-  return `it has a replication job: \`${command}\` removes the job and its replica on ${remaining.map(({ target }) => target).join(', ')}`;
+  return `it has a replication job; run \`${command}\` to remove the job and its replica on ${remaining.map(({ target }) => target).join(', ')}`;
 }

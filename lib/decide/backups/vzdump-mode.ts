@@ -53,13 +53,13 @@ export function backupMode({
   const suspended = mode === 'suspend' || without.length > 0;
   if (!suspended) return { mode, message: null, warn: false };
   const where = without.map((v) => `${v.key} on ${v.storage} (${types.get(v.storage) ?? '?'})`).join(', ');
-  const why = without.length > 0 ? `${where} has no snapshots` : 'the inventory says so';
-  const how = `mode suspend, since ${why}: it is copied while it runs, and frozen for the last part of the copy`;
+  const why = without.length > 0 ? `${where} does not support snapshots` : 'the inventory sets that mode';
+  const how = `using suspend mode because ${why}; the guest is copied while running, and suspended for the final sync`;
   // According to PVE's source (unmeasured), rsync to a temporary directory on NFS runs without -X and -A.
   return types.get(target) === 'nfs'
     ? {
         mode,
-        message: `${how}; that copy is on ${target} (nfs), where ACLs and file capabilities get lost: set backup.mode: stop, or tmpdir in /etc/vzdump.conf of the nodes`,
+        message: `${how}; the temporary files are on ${target} (NFS), which loses ACLs and file capabilities; set backup.mode: stop, or tmpdir in /etc/vzdump.conf on the nodes`,
         warn: true,
       }
     : { mode, message: how, warn: false };

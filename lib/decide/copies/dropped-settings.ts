@@ -87,7 +87,7 @@ function droppedSettingsAdvice(
     ...lines.map((line) => `echo ${line} >> /etc/pve/${configPath(node, guest)}`),
   ];
   const keys = [...new Set(dropped.map(({ key }) => key))].join(', ');
-  return `${guestLabel(guest)} will lack ${keys}: afterwards, run \`${commands.join(' && ')}\` on ${node} and restart it`;
+  return `${guestLabel(guest)} will lack ${keys}; afterward, run \`${commands.join(' && ')}\` on ${node} and restart the guest`;
 }
 
 /** Quotes the text as a single shell word. */

@@ -176,7 +176,7 @@ function addUnreadableCopy(
   // A higher epoch in the cluster always overrides the state.
   else if (view?.quorate === true && !found.some((i) => i.epoch > known.epoch && i.phase === 'live'))
     problems.push(
-      `the state knows ${name} as ${copyName(known, cluster)}, and the cluster does not: if that copy was removed on purpose, forget it with \`proxwarden ack ${name} --forget-copy\``,
+      `${name} was last seen as ${copyName(known, cluster)}, but that copy is no longer in the cluster; if it was removed intentionally, run \`proxwarden ack ${name} --forget-copy\``,
     );
 }
 
@@ -237,7 +237,7 @@ function classifyCopies(
     const next = sorted[index + 1];
     if (next !== undefined && next.epoch === copy.epoch)
       problems.push(
-        `two copies of ${name} have the epoch ${copy.epoch}: ${copyName(copy, cluster)} and ${copyName(next, cluster)}`,
+        `two copies of ${name} are both generation ${copy.epoch} (${copyName(copy, cluster)} and ${copyName(next, cluster)})`,
       );
   }
   const current = sorted.find((i) => i.phase !== 'restored') ?? null;

@@ -30,9 +30,9 @@ export function destroyPartialCopyCommand(guest: GuestRef): string {
  * else.
  */
 export function deletionAdvice(detail: GuestDetail, isOwnVmid: boolean): string {
-  const unlock = detail.lock === null ? '' : `\`${guestCommand(detail, 'unlock')}\`, `;
+  const unlock = detail.lock === null ? '' : `\`${guestCommand(detail, 'unlock')}\` and `;
   const destroy = isOwnVmid
-    ? `\`${guestCommand(detail, 'destroy')}\`; the permissions of ${guestLabel(detail)} and its place in a pool go with it`
+    ? `\`${guestCommand(detail, 'destroy')}\` (this also deletes the permissions and pool membership of ${guestLabel(detail)})`
     : `\`${destroyPartialCopyCommand(detail)}\``;
-  return `when no restore of it runs any more, on ${detail.node}: ${unlock}${destroy}`;
+  return `if no restore is still running, log in to ${detail.node} and run ${unlock}${destroy}`;
 }

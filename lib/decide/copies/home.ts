@@ -45,12 +45,12 @@ export function failbackHealthGate({ name }: ProtectedGuest, { kind, reason }: V
   return kind === 'healthy' || kind === 'stopped-by-hand'
     ? pass(
         'home',
-        `it belongs on ${home.node}, and ${kind === 'healthy' ? 'answers' : 'is to stay stopped'}: ${reason}`,
+        `the home node is ${home.node}, and the guest ${kind === 'healthy' ? 'is healthy' : 'is kept stopped'} (${reason})`,
       )
     : fail(
         'home',
-        `${name} is ${kind} (${reason}): only what answers goes home`,
-        `mend it first, or move it all the same: \`proxwarden failover ${name} --planned --to ${home.node}\``,
+        `a failback requires a healthy guest, but ${kind === 'unhealthy' ? `${name} is unhealthy` : `the health of ${name} is inconclusive`} (${reason})`,
+        `fix the guest first, or run \`proxwarden failover ${name} --planned --to ${home.node}\` to move it anyway`,
       );
 }
 

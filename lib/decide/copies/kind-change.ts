@@ -25,7 +25,7 @@ export function guestOnOwnVmid(
   if (apiResponds(view, before.node)) return { guest: other, doubt: null };
   return {
     guest: undefined,
-    doubt: `${name} was ${guestLabel(before)} on ${before.node}, which is silent, and its vmid is that of ${guestLabel(other)} on ${other.node} now: if that is ${name}, say so with \`proxwarden ack ${name} --forget-copy\``,
+    doubt: `${name} was ${guestLabel(before)} on ${before.node}, which does not respond, and its vmid now belongs to ${guestLabel(other)} on ${other.node}; if that guest is ${name}, run \`proxwarden ack ${name} --forget-copy\``,
   };
 }
 

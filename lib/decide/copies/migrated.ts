@@ -67,7 +67,7 @@ function whyMayRunOnOldNode(view: ClusterView, move: Migration): string | null {
   const { from, vmid } = move;
   const old = view.nodes.find(({ name }) => name === from);
   if (old?.apiAnswers !== true || old.netstat === null)
-    return `${migrationText(move)}, and may still run on ${from}, which does not respond; if ${from} is off for good, set node=${move.to} in the lineage line of its notes`;
+    return `${migrationText(move)}, and may still run on ${from}, which does not respond; if ${from} is permanently off, set node=${move.to} in the lineage line of its notes`;
   return old.netstat.includes(vmid)
     ? `${migrationText(move)}, but ${from} still shows its network interface`
     : null;

@@ -16,16 +16,16 @@ export function onbootReturnObstacle(
 ): string | null {
   for (const cluster of clustersOf(guest, record)) {
     const view = observation.clusters[cluster];
-    if (view?.quorate !== true) return `${cluster} can't be read`;
+    if (view?.quorate !== true) return `cluster ${cluster} is unreachable or has no quorum`;
     const offline = view.nodes.find(({ online }) => !online);
-    if (offline !== undefined) return `${offline.name} can't be read`;
+    if (offline !== undefined) return `${offline.name} is offline`;
   }
   const [problem] = copies.problems;
   if (problem !== undefined) return problem;
   for (const copy of allCopies(copies).filter((other) => other !== copies.current)) {
     const detail = detailOfCopy(observation, copy);
     if (detail?.onboot !== false)
-      return `${copyName(copy, guest.cluster)} ${detail === undefined ? "can't be read" : 'has onboot=1'}`;
+      return `${copyName(copy, guest.cluster)} ${detail === undefined ? 'cannot be read' : 'has onboot=1'}`;
   }
   return null;
 }

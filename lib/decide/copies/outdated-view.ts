@@ -104,7 +104,7 @@ export function outdatedText(view: ClusterView, { container, copy, cause, disks 
     return `${onlineNodesText(view)} missed the failover of ${container} and has outdated configs; the current copy is ${current}, which is offline`;
   const remains =
     disks === undefined ? 'its disks could not be listed' : `its disks remain (${disks.join(', ')})`;
-  return `the config of the current copy, ${current}, is lost, probably to an outdated config database; ${remains}`;
+  return `the config of the current copy, ${current}, is missing, probably overwritten by an outdated config database; ${remains}`;
 }
 
 export function onlineNodesText({ nodes }: ClusterView): string {

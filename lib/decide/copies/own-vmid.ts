@@ -40,7 +40,7 @@ export function identifyOwnVmidOccupant(input: OwnVmidInput): OwnVmidOccupant {
   const detail = detailOf(observation.clusters[at.cluster], occupant);
   // During its restore a copy has the notes of the guest that it replaces, or none.
   if (detail?.lock === 'create' && highest > 0)
-    return { is: null, doubt: `${what} is being made right now, perhaps by another runner` };
+    return { is: null, doubt: `${what} is being created, possibly by another ProxWarden host` };
   const [latest] = [...named, ...(detail === undefined ? copiesKnownFromBackups(input) : [])]
     .filter((copy) => copy.epoch > highest)
     .toSorted((a, b) => b.epoch - a.epoch || b.since - a.since);
@@ -49,13 +49,13 @@ export function identifyOwnVmidOccupant(input: OwnVmidInput): OwnVmidOccupant {
   if (detail === undefined)
     return {
       is: original,
-      doubt: `${what} may be a later copy of ${guest.name}, since there has been one of epoch ${latest.epoch}, and its notes can't be read`,
+      doubt: `${what} may be a newer copy of ${guest.name} (generation ${latest.epoch} has existed), and its notes cannot be read`,
     };
   // The failback copy has not replaced the original yet.
   if (isRetired(detail)) return { is: original, doubt: null };
   return {
     is: null,
-    doubt: `${what} is a later copy of ${guest.name} (epoch ${latest.epoch}), and its notes do not say what it is`,
+    doubt: `${what} is a newer copy of ${guest.name} (generation ${latest.epoch}), but its notes have no valid lineage line`,
   };
 }
 

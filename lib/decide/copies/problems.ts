@@ -43,11 +43,11 @@ export function driftProblems(
         if (before?.epoch === 0) originals.add(before.vmid);
       } else if (before?.vmid === guest.vmid && (before.cluster ?? cluster) === home && !taken)
         problems.push(
-          `${guestLabel({ ...guest, type })} has been taken over by ${line.container} (${guestLabel({ vmid, type })} on ${node}); was ${line.container} renamed in the inventory?`,
+          `${guestLabel({ ...guest, type })} was replaced by a copy of ${line.container} (${guestLabel({ vmid, type })} on ${node}); was ${line.container} renamed in the inventory?`,
         );
       else if (cluster === home && isVmidOfGuest(guest, cluster, vmid))
         problems.push(
-          `${guestLabel({ vmid, type })} on ${node}, which the inventory gives to ${name}, is a copy of ${line.container}; was ${line.container} renamed in the inventory?`,
+          `${guestLabel({ vmid, type })} on ${node}, which the inventory assigns to ${name}, is a copy of ${line.container}; was ${line.container} renamed in the inventory?`,
         );
     }
   const message = originals.size > 0 ? [...originals] : copies.map((i) => i.vmid);
@@ -58,7 +58,7 @@ export function driftProblems(
   const type = copies[0]?.type;
   if (copies.length > 0 && !ours)
     problems.push(
-      `the inventory says that ${name} is ${guestLabel({ ...guest, type })}, the notes of its copies say ${message.map((vmid) => guestLabel({ vmid, type })).join(', ')}`,
+      `the inventory lists ${name} as ${guestLabel({ ...guest, type })}, but the notes of its copies refer to ${message.map((vmid) => guestLabel({ vmid, type })).join(', ')}`,
     );
   return problems;
 }
@@ -107,13 +107,13 @@ export function unreadableConfigProblems(
       return before
         ? []
         : [
-            `${what} in cluster ${cluster} may be a later copy of ${guest.name}, and its config can't be read`,
+            `${what} in cluster ${cluster} may be a newer copy of ${guest.name}, and its config cannot be read`,
           ];
     // After one round through the list, later epochs take the same vmids again.
     const older =
       (lowestEpochOf(guest, cluster, vmid) ?? 0) <= highest &&
       (before || !mayBeLaterCopyVmid(guest, view, { vmid, highest, known: known !== null }));
-    return older ? [] : [`${what} may be a later copy of ${guest.name}, and its config can't be read`];
+    return older ? [] : [`${what} may be a newer copy of ${guest.name}, and its config cannot be read`];
   });
 }
 
@@ -163,14 +163,14 @@ export function missingLineageProblems(
       return makers
         ? []
         : [
-            `${guestLabel({ vmid, type })} is being made on ${node} right now, perhaps by another runner; ${deletionAdvice(detail, vmid === guest.vmid)}`,
+            `${guestLabel({ vmid, type })} is being created on ${node}, possibly by another ProxWarden host; ${deletionAdvice(detail, vmid === guest.vmid)}`,
           ];
     // In another cluster any guest may have the original's vmid, so only the MAC addresses identify a copy.
     if (known.size === 0 ? vmid === guest.vmid : !macs.some((mac) => known.has(mac))) return [];
     return [
       home
-        ? `${guestLabel({ vmid, type })} on ${node} has a vmid that is kept for copies of ${guest.name}, but its notes do not say what it is`
-        : `${guestLabel({ vmid, type })} on ${node} in cluster ${cluster} may be a copy of ${guest.name}, and its notes do not say what it is`,
+        ? `${guestLabel({ vmid, type })} on ${node} has a vmid that is reserved for copies of ${guest.name}, but its notes have no valid lineage line`
+        : `${guestLabel({ vmid, type })} on ${node} in cluster ${cluster} may be a copy of ${guest.name}, but its notes have no valid lineage line`,
     ];
   });
 }
@@ -194,13 +194,13 @@ export function sameVmidProblems(
   if (read)
     return wasThere && known.epoch > 0
       ? [
-          `${guestLabel(ref)} on ${ref.node} is known as a copy of ${name}, and its notes do not say what it is`,
+          `${guestLabel(ref)} on ${ref.node} is known as a copy of ${name}, but its notes have no valid lineage line`,
         ]
       : [];
   const isUnreachable = !apiResponds(view, ref.node);
   return failover.identity === 'same-vmid' && !wasThere && isUnreachable
     ? [
-        `whether ${guestLabel(ref)} on ${ref.node} is the original of ${name} or a later copy with its vmid can't be read, and this state has never seen it there`,
+        `${guestLabel(ref)} on ${ref.node} may be the original of ${name} or a newer copy with the same vmid; its config cannot be read, and ProxWarden has no record of it on that node`,
       ]
     : [];
 }

@@ -66,8 +66,8 @@ export function whyNoLongerReusable(
     readonly observation: Pick<Observation, 'backups'>;
   },
 ): string | null {
-  if (verdict.kind === 'healthy') return 'the service answers';
-  if (current !== null && current.epoch > kept.epoch) return 'a later copy has taken over';
+  if (verdict.kind === 'healthy') return 'the guest is healthy';
+  if (current !== null && current.epoch > kept.epoch) return 'a newer copy has replaced it';
   const own = backups.find(({ volid }) => archiveOf(volid) === archiveOf(kept.source ?? ''));
   const isOld = backups.some(
     ({ vmid, at, unfinished }) => unfinished === null && vmid === own?.vmid && at > own.at,

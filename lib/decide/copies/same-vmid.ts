@@ -70,34 +70,34 @@ export function configMoveObstacles({
     ...(cluster?.shell == null
       ? [
           {
-            what: `the inventory names no shell for the nodes of ${view.cluster}`,
-            fix: `add shell: { ssh: { … } } beside api, or ${other}`,
+            what: `the inventory configures no root shell for the nodes of ${view.cluster}`,
+            fix: `add shell: { ssh: { … } } next to api, or ${other}`,
           },
         ]
       : []),
     ...(view.standalone
-      ? [{ what: 'a stand-alone node takes its own configs down with it', fix: other }]
+      ? [{ what: 'the configs of a stand-alone node are unavailable when it fails', fix: other }]
       : []),
     ...(ha === undefined
       ? []
       : [
           {
-            what: `there is an HA entry ${ha.sid} (${ha.state}), which the copy would inherit`,
-            fix: `remove it (\`ha-manager remove ${ha.sid}\`), or ${other}`,
+            what: `the copy would inherit the HA entry ${ha.sid} (${ha.state})`,
+            fix: `run \`ha-manager remove ${ha.sid}\`, or ${other}`,
           },
         ]),
     ...(shared.length === 0
       ? []
       : [
           {
-            what: `${shared.join(', ')} ${shared.length === 1 ? 'is' : 'are'} on shared storage, where the copy's disks would lie beside the original's under the same vmid`,
+            what: `${shared.join(', ')} ${shared.length === 1 ? 'is' : 'are'} on shared storage, where the disks of the copy and the original would have the same vmid`,
             fix: other,
           },
         ]),
     ...(isReplicated === true
       ? [
           {
-            what: 'it has a storage replication job, which would work on the disks of both',
+            what: "the guest's storage replication job would affect the disks of both the original and the copy",
             fix: `remove the job, or ${other}`,
           },
         ]
@@ -125,10 +125,10 @@ export function configMoveGate(movable: ConfigMoveInput): Gate {
   const obstacles = configMoveObstacles(movable);
   const [first] = obstacles;
   return first === undefined
-    ? pass('return', `${what} will be moved aside, so that nothing can start it there; its disks stay`)
+    ? pass('return', `${what} will be moved aside so that the original cannot start; its disks are kept`)
     : fail(
         'return',
-        `${what} can't be moved aside (failover.identity: same-vmid): ${obstacles.map((o) => o.what).join('; ')}`,
+        `${what} cannot be moved aside (failover.identity: same-vmid) because ${obstacles.map((o) => o.what).join('; ')}`,
         first.fix,
       );
 }

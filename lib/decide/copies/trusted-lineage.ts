@@ -41,7 +41,7 @@ export function lineageClaims(
       if (doubt === null) believed.push(claim);
       else
         doubts.push(
-          `the notes of ${guestLabel({ vmid, type })} on ${cluster === guest.cluster ? node : `${cluster}/${node}`} say that it is a copy of ${guest.name} (epoch ${line.epoch}), which is not believed: ${doubt}`,
+          `the notes of ${guestLabel({ vmid, type })} on ${cluster === guest.cluster ? node : `${cluster}/${node}`} mark it as a copy of ${guest.name} (generation ${line.epoch}), but are not trusted because ${doubt}`,
         );
     }
   return { believed, doubts };
@@ -66,10 +66,10 @@ function whyUntrusted(
   if (macs !== undefined && macs.length > 0 && known.size > 0)
     return macs.some((mac) => known.has(mac))
       ? null
-      : `its MAC is ${macs.join(', ')}, that of ${guest.name} ${[...known].join(', ')}; remove the line from its notes, or name its MAC with macs: in the inventory`;
+      : `its MAC is ${macs.join(', ')} while ${guest.name} has ${[...known].join(', ')}; remove the lineage line from its notes, or add its MAC to macs: in the inventory`;
   return mayHaveVmid(guest, cluster, vmid)
     ? null
-    : `${vmid} is none of its vmids (failover.vmids), and no MAC address says so; remove the line from its notes, or name the MAC of ${guest.name} with macs: in the inventory`;
+    : `${vmid} is not in failover.vmids, and no MAC address identifies it; remove the lineage line from its notes, or add the MAC of ${guest.name} to macs: in the inventory`;
 }
 
 /**

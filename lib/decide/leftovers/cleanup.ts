@@ -93,28 +93,28 @@ function cleanupGates(input: CleanupInput): Gate[] {
   const readable = detailOfCopy(observation, current) !== undefined;
   return [
     obstacles.length === 0
-      ? pass('lineage', `${itsName} is the current copy, as the inventory and the notes of all copies say`)
+      ? pass('lineage', `${itsName} is the current copy; the inventory and the notes of all copies agree`)
       : fail('lineage', obstacles.join('; '), 'correct the inventory, or the notes of that copy'),
     age >= afterMs
       ? pass('age', `${itsName} has been the current copy for ${formatSpan(age)}`)
       : fail(
           'age',
-          `${itsName} has been the current copy for ${formatSpan(age)}; the older ones are kept for ${formatDuration(afterMs)}`,
+          `${itsName} has been the current copy for ${formatSpan(age)}; older copies are kept for ${formatDuration(afterMs)}`,
           `wait for ${formatUntil(current.since + afterMs, now)}`,
         ),
     verdict.kind === 'healthy' && readable
       ? pass('service', verdict.reason)
       : fail(
           'service',
-          `${name} is ${verdict.kind} (${verdict.reason})${readable ? '' : `, and ${itsName} can't be read`}: an older copy may be needed yet`,
-          'mend it first',
+          `${name} is ${verdict.kind === 'stopped-by-hand' ? 'stopped' : verdict.kind === 'inconclusive' ? 'not known to be healthy' : verdict.kind} (${verdict.reason})${readable ? '' : `, and ${itsName} cannot be read`}, so an older copy may still be needed`,
+          'fix the guest first',
         ),
     backup.chosen !== null
       ? pass('backup', `${backup.chosen.volid}, ${formatSpan(now - backup.chosen.at)} old`)
       : fail(
           'backup',
-          `there is no usable backup of ${itsName} on ${guest.backup.storage}: ${backup.rejected.map((r) => `${r.what}: ${r.why}`).join('; ') || 'none at all'}`,
-          `\`proxwarden backup ${name}\``,
+          `there is no usable backup of ${itsName} on ${guest.backup.storage} (${backup.rejected.map((r) => `${r.what}: ${r.why}`).join('; ') || 'no backups found'})`,
+          `run \`proxwarden backup ${name}\``,
         ),
   ];
 }
@@ -131,7 +131,7 @@ export function haEntryObstacle(
   const entry = view?.ha.find((e) => isHaSidOf(e.sid, vmid) && e.state !== harmless);
   return entry === undefined
     ? null
-    : `there is an HA entry ${entry.sid} (${entry.state}): \`proxwarden reconcile\` removes ours, \`ha-manager remove ${entry.sid}\` another's`;
+    : `the HA entry ${entry.sid} (${entry.state}) exists; run \`proxwarden reconcile\` if it is an autostart block, otherwise \`ha-manager remove ${entry.sid}\``;
 }
 
 /**
@@ -141,17 +141,17 @@ export function whyNotRemovable(input: LeftoverInput, old: Copy): string | null 
   const { copies, observation, inventory, state, now } = input;
   const detail = detailOfCopy(observation, old);
   const view = observation.clusters[old.cluster];
-  if (view === undefined || !view.quorate) return `no node with quorum answers in cluster ${old.cluster}`;
+  if (view === undefined || !view.quorate) return `no node with quorum responds in cluster ${old.cluster}`;
   const node = view.nodes.find((n) => n.name === old.node);
   // Without quorum its node would remove the disks and keep the config (PROXMOX.md, “What can cost you data”).
-  if (node?.apiAnswers !== true || !(node.online || view.standalone)) return `${old.node} does not answer`;
-  if (detail === undefined) return `${guestLabel(old)} can't be read on ${old.node}`;
-  if (old.epoch >= (copies.current?.epoch ?? 0)) return 'it is of the same epoch as the current copy';
+  if (node?.apiAnswers !== true || !(node.online || view.standalone)) return `${old.node} does not respond`;
+  if (detail === undefined) return `${guestLabel(old)} cannot be read on ${old.node}`;
+  if (old.epoch >= (copies.current?.epoch ?? 0)) return 'it has the same generation as the current copy';
   const proof = proofOf({ copy: old, observation, probes: [], inventory, state, now });
-  if (proof.level !== 2) return `it is not proven to be stopped: ${proof.rests.join('; ')}`;
+  if (proof.level !== 2) return `it is not proven to be stopped (${proof.rests.join('; ')})`;
   if (detail.lock !== null) return `it is locked (${detail.lock})`;
   if (detail.protection)
-    return `it is protected: \`${guestCommand(old, 'set', '--protection 0')}\` on ${old.node}`;
+    return `it is protected; run \`${guestCommand(old, 'set', '--protection 0')}\` on ${old.node}`;
   if (detail.template) return 'it is a template';
   return whyOwnershipUnproven(input, view, old, detail) ?? sharedDiskProblem(input, old);
 }
@@ -169,7 +169,7 @@ function whyOwnershipUnproven(
   const at = { cluster: view.cluster, node: old.node, vmid: old.vmid };
   if (view.lineages.some((l) => l.line.container === guest.name && lineageMatchesGuest(l.line, at)))
     return null;
-  if (old.epoch > 0) return `its notes lack the line that says that it is a copy of ${guest.name}`;
+  if (old.epoch > 0) return `its notes have no lineage line that marks it as a copy of ${guest.name}`;
   const named = Object.values(observation.clusters).some(({ cluster, lineages }) =>
     lineages.some(
       ({ node, vmid, line }) =>
@@ -179,9 +179,8 @@ function whyOwnershipUnproven(
     ),
   );
   if (!named && !isRetired(detail))
-    return `no copy's line says that it took over from ${copyName(old)}: delete it by hand if it is the original`;
-  if (macs.length === 0)
-    return `ProxWarden can't tell whether it is that of ${guest.name}: no MAC address is known`;
+    return `no lineage line names ${copyName(old)} as the replaced guest; if it is the original, delete it manually`;
+  if (macs.length === 0) return `it cannot be matched to ${guest.name} because no MAC address is known`;
   return macMismatch(detail.macs, macs);
 }
 

@@ -10,7 +10,7 @@ import { allCopies } from '../copies/find-copies.ts';
 export interface OldDisk {
   readonly container: string;
   readonly volume: Volume;
-  /** The owner: `of the retired CT 101 on pve1`, or `which no config names`. */
+  /** The owner: `belongs to the retired CT 101 on pve1`, or `not referenced by any config`. */
   readonly whose: string;
   /** The command with which an operator inspects the disk on its node, without writing to it. */
   readonly look: string;
@@ -50,8 +50,8 @@ export function oldDisks(
         volume,
         whose:
           named && owner !== undefined
-            ? `of the retired ${copyName(owner, guest.cluster)}`
-            : 'which no config names',
+            ? `belongs to the retired ${copyName(owner, guest.cluster)}`
+            : 'not referenced by any config',
         look: isOfVm
           ? `fdisk -l "$(pvesm path ${volume.volid})"`
           : named

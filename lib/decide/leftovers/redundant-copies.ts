@@ -53,9 +53,9 @@ export function whyNotRedundant(input: RedundancyInput): string | null {
   // The copy was restored for a failback that failed, and was never started, so it contains only its archive's data.
   const unused = old.phase === 'restored';
   const next = unused ? null : fullSuccessorOf(input, old);
-  if (next === null && !unused) return 'it may hold what was written after its last backup';
+  if (next === null && !unused) return 'it may contain data written after its last backup';
   const missing = dataNotInBackup(detail.config, []);
-  if (missing.length > 0) return `no backup holds its ${missing.join(', ')}`;
+  if (missing.length > 0) return `no backup contains its ${missing.join(', ')}`;
   if (snapshots.length > 0) return `it has snapshots (${snapshots.join(', ')})`;
   // A node forgets old tasks. If the task of the backup (or restore) is missing from its list, later ones may be,
   // too.
@@ -63,11 +63,11 @@ export function whyNotRedundant(input: RedundancyInput): string | null {
   const known = Math.max(
     ...tasks.filter((t) => isTask(t, verb) && t.startedAt <= until).map((t) => t.startedAt),
   );
-  if (known === -Infinity) return `${old.node} does not remember any more what was done with it`;
+  if (known === -Infinity) return `the task log of ${old.node} no longer shows whether it was used`;
   const since = tasks.find((t) => !isTask(t, 'dump') && t.startedAt > known);
   return since === undefined
     ? null
-    : `somebody has worked on it since its ${unused ? 'restore' : 'backup'} (${since.type})`;
+    : `it has been used or changed since its ${unused ? 'restore' : 'backup'} (${since.type})`;
 }
 
 /**

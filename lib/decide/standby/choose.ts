@@ -53,7 +53,7 @@ function newestFirst(a: ObservedStandby, b: ObservedStandby): number {
 }
 
 function whyNoStandby(view: ClusterView | undefined, { node }: Target): string {
-  return apiResponds(view, node) ? `there is none on ${node} yet` : `${node} does not answer`;
+  return apiResponds(view, node) ? `there is none on ${node} yet` : `${node} does not respond`;
 }
 
 /**

@@ -29,10 +29,10 @@ export function standbyModification({
 }: Pick<GuestDetail, 'protection'> & { readonly standby: ObservedStandby }): string | null {
   const { status, startedSinceRestore, onboot, cutOff } = standby;
   if (status === 'running') return STARTED_REASON;
-  if (startedSinceRestore === true) return 'somebody has started it, and may have worked in it';
-  if (status !== 'stopped') return 'its node does not say whether it runs';
-  if (startedSinceRestore === null) return 'its node does not remember whether somebody has started it';
-  if (onboot) return 'somebody has set onboot=1';
-  if (!cutOff) return 'somebody has connected its network';
+  if (startedSinceRestore === true) return 'it has been started, and its data may have changed';
+  if (status !== 'stopped') return 'its node does not report whether it is running';
+  if (startedSinceRestore === null) return 'the task log of its node no longer shows whether it was started';
+  if (onboot) return 'it has been set to onboot=1';
+  if (!cutOff) return 'its network has been connected';
   return protection ? PROTECTED_REASON : null;
 }

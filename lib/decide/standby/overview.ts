@@ -42,18 +42,18 @@ export function blockerFromObservation(
     // The record may be newer than the lists.
     if (view?.via == null || standby.at >= view.at) return null;
     const node = view.nodes.find(({ name }) => name === standby.node);
-    if (node?.online === false) return `${standby.node} is offline, so no failover can start it now`;
+    if (node?.online === false) return `${standby.node} is offline, so the standby is unavailable`;
     const there = guestsAt(view, standby.vmid)[0];
     const name = `${guestLabel(standby)} on ${standby.node}`;
-    if (there === undefined) return `${name} is gone`;
+    if (there === undefined) return `${name} no longer exists`;
     if (there.lock !== null) return saved || there.lock !== 'backup' ? lockText(standby, there.lock) : null;
-    return there.status === 'running' ? `${name} runs, so no failover can take it now` : null;
+    return there.status === 'running' ? `${name} is running, so a failover cannot use it` : null;
   };
 }
 
 function lockText(standby: KnownStandby, lock: string | null | undefined): string | null {
   if (lock == null) return null;
-  return `${guestLabel(standby)} on ${standby.node} is locked (${lock}), so no failover can start it now`;
+  return `${guestLabel(standby)} on ${standby.node} is locked (${lock}), so a failover cannot use it`;
 }
 
 /**
@@ -73,7 +73,7 @@ export function standbyOverview(
   const none = (name: string): string => {
     const [current, target] = [states[name]?.current, guests[name]?.standby?.target];
     const isThere = current != null && current.cluster === target?.cluster && current.node === target.node;
-    return isThere ? `it runs on ${current.node} itself` : 'none yet';
+    return isThere ? `the guest itself runs on ${current.node}` : 'not created yet';
   };
   const wanted = Object.values(guests).flatMap(({ name, standby }) => (standby === undefined ? [] : [name]));
   return [...new Set([...wanted, ...standbys.map(({ container }) => container)])].map((container) => {
@@ -84,7 +84,7 @@ export function standbyOverview(
     const ready = waiting.find((standby) => blocker(standby) === null) ?? null;
     const problem = wanted.includes(container)
       ? (refreshed[container]?.problem ?? (waiting.length === 0 ? none(container) : null))
-      : 'the inventory wants none';
+      : 'not configured in the inventory';
     return {
       container,
       ready,
@@ -93,7 +93,7 @@ export function standbyOverview(
         ...(problem === null ? [] : [problem]),
         ...waiting.flatMap((standby) => blocker(standby) ?? []),
         ...own.flatMap(({ vmid, node, kept, type }) =>
-          kept === null ? [] : [`${guestLabel({ vmid, type })} on ${node} is left alone: ${kept}`],
+          kept === null ? [] : [`${guestLabel({ vmid, type })} on ${node} is kept because ${kept}`],
         ),
       ],
     };
@@ -105,6 +105,6 @@ export function standbyText({ ready, notes }: StandbyOverview, now: number): str
   const has =
     ready === null
       ? 'no standby'
-      : `standby on ${ready.node} of the backup of ${formatAgo(ready.backupAt, now)}`;
+      : `standby on ${ready.node} from the backup of ${formatAgo(ready.backupAt, now)}`;
   return notes.length === 0 ? has : `${has} (${notes.join('; ')})`;
 }

@@ -61,5 +61,5 @@ export function antiAffinityConflict(
   const there = taken.find(({ target }) => target.cluster === cluster && target.node === node);
   return there === undefined
     ? null
-    : `${there.by} ${there.coming ? 'is going there' : 'is there'}, and they are kept apart (keepApart.${there.group})`;
+    : `${there.by} ${there.coming ? 'is moving to' : 'is on'} this node, and the guests must be kept apart (keepApart.${there.group})`;
 }

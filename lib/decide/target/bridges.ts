@@ -72,7 +72,7 @@ export function planBridges(
       );
     else if (next === undefined)
       block(
-        `${key} is in network ${network ?? ''}, for which ${target.node} names no bridge`,
+        `${key} is in network ${network ?? ''}, for which ${target.node} has no bridge in the inventory`,
         `add ${network ?? ''} to nodes.${target.node}.bridges`,
       );
     else if (network === undefined && networkOnTarget !== undefined)

@@ -21,7 +21,7 @@ import {
 } from './issue.ts';
 
 export function acceptLossHint(key: string): string {
-  return `failover.acceptLoss: [${key}] accepts a copy without it`;
+  return `set failover.acceptLoss: [${key}] to accept a copy without it`;
 }
 
 /** The issues that apply on every node. */
@@ -37,7 +37,7 @@ export function deviceIssues(
     ...devices.map((device) => deviceIssue(device, acceptLoss)),
     ...[...new Set(denied)].map((path) =>
       blockingIssue(
-        `its restore needs Mapping.Use on ${path}, which the token lacks`,
+        `the restore needs Mapping.Use on ${path}, which the token lacks`,
         'run `proxwarden init --rights`',
       ),
     ),
@@ -50,25 +50,31 @@ function deviceIssue(device: Device, acceptLoss: readonly string[]): RestoreIssu
     return lossIssue(`${key} (${path}) is removed from the copy`, null);
   if (path === RANDOM_DEVICE)
     return lossIssue(
-      `${key} uses its node's random number generator (${path}): it starts only where there is one, too`,
+      `${key} uses its node's random number generator (${path}), so the copy starts only on a node that also has one`,
       null,
     );
   const mapping = mappingOf(device);
   if (mapping?.type === 'dir')
     return lossIssue(
-      `${key} shares the directory ${mapping.id}, which is in no backup: the copy gets the target's directory`,
+      `${key} shares the directory ${mapping.id}, which is not backed up, so the copy gets the target's directory`,
       null,
     );
   if (mapping !== null)
-    return lossIssue(`${key} uses a resource mapping: it starts only where that names a device`, null);
+    return lossIssue(
+      `${key} uses a resource mapping, so the copy starts only on a node that has a device in that mapping`,
+      null,
+    );
   if (keyRule('qemu', key)?.removal === undefined)
-    return lossIssue(`${key} is a port of its node (${path}): it starts only where there is one, too`, null);
+    return lossIssue(
+      `${key} is a port of its node (${path}), so the copy starts only on a node that also has one`,
+      null,
+    );
   const what = `${key} is a device of its node (${path}), which only root can restore`;
   const map =
-    'make a resource mapping of it (Datacenter, Resource Mappings) with one on each node, and a new backup';
+    'use a resource mapping (Datacenter → Resource Mappings) with a device on each node, then create a new backup';
   return acceptLoss.includes(key)
-    ? lossIssue(`${what}: the copy comes up without it`, null)
-    : blockingIssue(what, `${map}; ${acceptLossHint(key)}`);
+    ? lossIssue(`${what}, so the copy starts without it`, null)
+    : blockingIssue(what, `${map}; or ${acceptLossHint(key)}`);
 }
 
 /** The mappings that the copy keeps and the target cannot serve. */
@@ -82,7 +88,7 @@ export function mappingIssues(
     const mapping = mappingOf(device);
     if (mapping === null || mappings === undefined || isDeletedFromCopy(device, acceptLoss)) return [];
     const { key } = device;
-    const orAccept = isDeletedFromCopy(device, [key]) ? `; ${acceptLossHint(key)}` : '';
+    const orAccept = isDeletedFromCopy(device, [key]) ? `; or ${acceptLossHint(key)}` : '';
     const fix = `add ${mapping.type === 'dir' ? 'a directory' : 'a device'} of ${node} to ${mapping.id} (Datacenter → ${mapping.type === 'dir' ? 'Directory' : 'Resource'} Mappings)${orAccept}`;
     const entry = mappings.find(({ path }) => path === mappingPath(device));
     if (entry === undefined)
@@ -111,7 +117,7 @@ export function snippetIssues(
     );
     if (isShared || snippets.includes(volid)) return [];
     return blockingIssue(
-      `its cloud-init snippet ${volid} is not on a shared storage of this node, and the copy does not start without it`,
+      `the cloud-init snippet ${volid} is not on a shared storage of this node, and the copy does not start without it`,
       `move the snippet to a shared storage, change cicustom and create a new backup; or copy it to ${node} and set failover.acceptLoss: [cicustom]`,
     );
   });
@@ -129,7 +135,7 @@ export function hookscriptIssues(
   return peers.some((peer) => peer.snippets?.includes(hookscript) === true)
     ? [
         blockingIssue(
-          `it lacks the hookscript ${hookscript}`,
+          `the node lacks the hookscript ${hookscript}`,
           `copy the script to ${node}, or move it to a shared storage`,
         ),
       ]

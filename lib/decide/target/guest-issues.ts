@@ -98,21 +98,26 @@ export function guestIssues(
   const token = guest.failover.restoreVia === 'api';
   return [
     ...(archived.template
-      ? [blockingIssue('it is a template, and so would its copy be', 'protect a container made from it')]
+      ? [
+          blockingIssue(
+            'the guest is a template, which cannot be started',
+            'protect a container that was created from the template',
+          ),
+        ]
       : []),
     ...(archived.privileged && token && rights.maySysModify === false
       ? [
           blockingIssue(
-            'it is a privileged container, which a token restores only with Sys.Modify on /',
-            "give the token's role Sys.Modify on / (`pveum role modify`), or failover.restoreVia: shell, or make it unprivileged (a backup, restored with --unprivileged 1)",
+            'the container is privileged, and the token needs Sys.Modify on / to restore it',
+            "grant the token's role Sys.Modify on / (`pveum role modify`), set failover.restoreVia: shell, or make the container unprivileged (restore a backup with --unprivileged 1)",
           ),
         ]
       : []),
     ...(token && rights.mayNameDisks === false && namesDisks(guest, archived)
       ? [
           blockingIssue(
-            'its disks do not all go to one storage as the archive has them, and a token names them only with VM.Config.Disk on /vms',
-            "give the token's role VM.Config.Disk (`pveum role modify`), or let all disks go to one storage",
+            'the restore must specify the disks individually, for which the token needs VM.Config.Disk on /vms',
+            "grant the token's role VM.Config.Disk (`pveum role modify`), or restore all disks to one storage",
           ),
         ]
       : []),
@@ -135,7 +140,7 @@ function namesDisks({ failover }: RestoredGuest, archived: ArchivedConfig): bool
 function notBackedUpIssue(guest: RestoredGuest, name: string, what: string, fix: string): RestoreIssue {
   return guest.failover.acceptLoss.includes(name)
     ? lossIssue(what, null)
-    : blockingIssue(what, `${fix}; failover.acceptLoss: [${name}] accepts it`);
+    : blockingIssue(what, `${fix}; or set failover.acceptLoss: [${name}] to accept the loss`);
 }
 
 function mountIssues(guest: RestoredGuest, mount: Mount, token: boolean): RestoreIssue[] {
@@ -147,8 +152,8 @@ function mountIssues(guest: RestoredGuest, mount: Mount, token: boolean): Restor
     if (mount.bytes === null)
       found.push(
         blockingIssue(
-          `${name} has no size in the config, so Proxmox VE cannot make its disk anew`,
-          `\`pct rescan --vmid ${vmid}\` on its node writes it down; then make a new backup`,
+          `${name} has no size in the config, so Proxmox VE cannot recreate the disk`,
+          `run \`pct rescan --vmid ${vmid}\` on its node, then create a new backup`,
         ),
       );
     if (!mount.backup)
@@ -156,8 +161,8 @@ function mountIssues(guest: RestoredGuest, mount: Mount, token: boolean): Restor
         notBackedUpIssue(
           guest,
           key,
-          `${name} is left out of backups: the copy gets an empty disk there`,
-          `set backup=1 on ${key} and make a new backup`,
+          `${name} is excluded from backups, so the copy gets an empty disk there`,
+          `set backup=1 on ${key} and create a new backup`,
         ),
       );
     return found;
@@ -167,25 +172,28 @@ function mountIssues(guest: RestoredGuest, mount: Mount, token: boolean): Restor
   const bound = kind === 'device' ? `the node's device ${source}` : `a bind mount of the node's ${source}`;
   if (key === 'rootfs')
     return [
-      blockingIssue(`its root disk is ${bound}, which Proxmox VE does not restore`, 'move it to a storage'),
+      blockingIssue(
+        `the root disk is ${bound}, which Proxmox VE does not restore`,
+        'move the root disk to a storage',
+      ),
     ];
   return token
     ? [
         notBackedUpIssue(
           guest,
           key,
-          `${name} is ${bound}, which no backup holds and a token cannot restore${guest.failover.acceptLoss.includes(key) ? ': the copy comes up without it' : ''}`,
-          'failover.restoreVia: shell',
+          `${name} is ${bound}, which is not backed up and which a token cannot restore${guest.failover.acceptLoss.includes(key) ? ', so the copy starts without it' : ''}`,
+          'set failover.restoreVia: shell',
         ),
       ]
     : [
         notBackedUpIssue(
           guest,
           key,
-          `${name} is ${bound}, which no backup holds: ${hostPathText(source)}`,
+          `${name} is ${bound}, which is not backed up; ${hostPathText(source)}`,
           kind === 'bind'
-            ? `where every node of its list has the same data at ${source}, shared=1 on ${key} says so from the next backup on`
-            : `have the same data at ${source} of every node of its list`,
+            ? `if every target node has the same data at ${source}, set shared=1 on ${key} and create a new backup`
+            : `provide the same data at ${source} on every target node`,
         ),
       ];
 }
@@ -200,8 +208,8 @@ function rawIssues(guest: RestoredGuest, { raw }: ArchivedConfig, token: boolean
       notBackedUpIssue(
         guest,
         key,
-        `the raw line lxc.mount.entry mounts ${data}, which no backup holds${token ? ' and a token does not restore: the copy comes up without it' : `: ${hostPathText(data)}`}`,
-        token ? 'failover.restoreVia: shell' : 'have the same data there on every node of its list',
+        `the raw line lxc.mount.entry mounts ${data}, which is not backed up${token ? ' and which a token cannot restore, so the copy starts without it' : `; ${hostPathText(data)}`}`,
+        token ? 'set failover.restoreVia: shell' : 'provide the same data at that path on every target node',
       ),
     );
   }
@@ -210,15 +218,15 @@ function rawIssues(guest: RestoredGuest, { raw }: ArchivedConfig, token: boolean
     found.push(
       blockingIssue(
         `a token does not restore ${program.map(({ key }) => key).join(', ')}, so the copy would start its program as root in /`,
-        'set failover.restoreVia: shell; failover.acceptLoss: [lxc.init] accepts a copy without these lines',
+        'set failover.restoreVia: shell; or set failover.acceptLoss: [lxc.init] to accept a copy without these lines',
       ),
     );
   const names = [...new Set(raw.map(({ key }) => key))];
   if (token && names.length > 0)
     found.push(
       lossIssue(
-        `${names.length === 1 ? 'the raw line' : 'the raw lines'} ${names.join(', ')} ${names.length === 1 ? 'is' : 'are'} dropped when a token restores`,
-        'failover.restoreVia: shell keeps them',
+        `${names.length === 1 ? 'the raw line' : 'the raw lines'} ${names.join(', ')} ${names.length === 1 ? 'is' : 'are'} dropped in a restore with a token`,
+        'set failover.restoreVia: shell to keep raw lines',
       ),
     );
   return found;
@@ -226,8 +234,11 @@ function rawIssues(guest: RestoredGuest, { raw }: ArchivedConfig, token: boolean
 
 /** Explains which file or disk a copy gets for the same path on another node. */
 function hostPathText(path: string): string {
-  if (isDiskDevice(path)) return 'the copy gets the disk of that name of its own node, and may write to it';
-  return path.startsWith('/') ? 'the copy gets what is there on its own node' : 'its own node mounts it anew';
+  if (isDiskDevice(path))
+    return 'the copy gets the disk with that name on the target node, and may write to it';
+  return path.startsWith('/')
+    ? 'the copy gets the data at that path on the target node'
+    : 'the target node mounts it again';
 }
 
 /**
@@ -241,8 +252,8 @@ function diskIssues(guest: RestoredGuest, { devices }: ArchivedConfig): RestoreI
       notBackedUpIssue(
         guest,
         key,
-        `${key} is the node's disk ${path}, which no backup holds: ${hostPathText(path)}`,
-        `have the same data at ${path} of every node of its list`,
+        `${key} is the node's disk ${path}, which is not backed up; ${hostPathText(path)}`,
+        `provide the same data at ${path} on every target node`,
       ),
     );
 }
@@ -262,8 +273,8 @@ function rootOnlySettingIssues({ features, devices, hookscript }: ArchivedConfig
     ? []
     : [
         lossIssue(
-          `${rare.join(', ')} can only be set by root: a token should keep ${rare.length === 1 ? 'it' : 'them'} in a restore, but that is not measured`,
-          'failover.restoreVia: shell is sure to keep them',
+          `${rare.join(', ')} can only be set by root; a restore with a token should keep ${rare.length === 1 ? 'it' : 'them'}, but this is untested`,
+          'set failover.restoreVia: shell to be sure that these settings are kept',
         ),
       ];
 }

@@ -79,7 +79,7 @@ export function hardwareIssues(vm: Vm, { node, machines, flags, cpus }: RestoreT
       ? []
       : [
           blockingIssue(
-            `it has ${cpus} logical processors, and Proxmox VE does not start a VM with ${wanted} vCPUs there`,
+            `the node has only ${cpus} logical processors, so Proxmox VE cannot start a VM with ${wanted} vCPUs`,
             `lower sockets × cores to ${cpus} (Hardware → Processors), and create a new backup`,
           ),
         ]),
@@ -87,16 +87,16 @@ export function hardwareIssues(vm: Vm, { node, machines, flags, cpus }: RestoreT
       ? []
       : [
           blockingIssue(
-            `its QEMU does not know the machine type ${machine}`,
-            `upgrade ${node}; or choose a version that all nodes know (Hardware → Machine), and make a new backup`,
+            `the node's QEMU does not support the machine type ${machine}`,
+            `upgrade ${node}; or choose a version that all nodes support (Hardware → Machine), and create a new backup`,
           ),
         ]),
     ...(lacking.length === 0
       ? []
       : [
           blockingIssue(
-            `its processor lacks ${listed(lacking)}, which the CPU type ${vm?.cpu ?? ''} needs`,
-            'choose a CPU type that all nodes have (Hardware → Processors: host fits each), and make a new backup',
+            `the node's processor lacks ${listed(lacking)}, which the CPU type ${vm?.cpu ?? ''} needs`,
+            'choose a CPU type that all nodes support (Hardware → Processors; type host works on every node), and create a new backup',
           ),
         ]),
   ];
@@ -119,15 +119,15 @@ export function vmMemoryIssues(
   const limits = [
     { applies: true, need: vm.minMemory ?? memory, has: total, of: 'of memory' },
     { applies: true, need: memory, has: total + swapBytes, of: 'of memory and swap' },
-    { applies: isPinned, need: memory, has: total - held, of: 'of memory free' },
+    { applies: isPinned, need: memory, has: total - held, of: 'of free memory' },
   ];
   const exceeded = limits.find(({ applies, need, has }) => applies && need > has);
   if (exceeded === undefined) return [];
   const { need, has, of } = exceeded;
   return [
     blockingIssue(
-      `it has ${formatSize(Math.max(has, 0))} ${of}, and the VM needs ${formatSize(need)} to start`,
-      'give the VM less memory and create a new backup, or name another node under nodes',
+      `the node has ${formatSize(Math.max(has, 0))} ${of}, but the VM needs ${formatSize(need)} to start`,
+      'give the VM less memory and create a new backup, or add another node to nodes in the inventory',
     ),
   ];
 }

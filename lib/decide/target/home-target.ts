@@ -39,22 +39,22 @@ function tooEarly(
   // A future time was recorded before the clock was set back, so its age is unknown.
   const within = (then: number | null, ms: number): then is number =>
     then !== null && then <= now && now - then < ms;
-  const manual = `\`proxwarden failover ${guest.name} --planned --to ${node}\` moves it there all the same`;
+  const manual = `run \`proxwarden failover ${guest.name} --planned --to ${node}\` to move the guest anyway`;
   if (sourceAlive && within(outageAt, MIN_STABLE_MS))
     return {
-      what: `it came back from an outage ${formatAgo(outageAt, now)}: ProxWarden moves nothing home from a living node within a day`,
+      what: `the home node recovered from an outage ${formatAgo(outageAt, now)}, and for one day guests are not moved back from an online node`,
       fix: manual,
     };
   const left = sourceAlive ? failoversWithinDay(record, now).at(-1) : undefined;
   if (left !== undefined)
     return {
-      what: `${guest.name} was failed over ${formatAgo(left, now)}: it does not go home from a living node within a day`,
+      what: `${guest.name} was failed over ${formatAgo(left, now)}, and for one day is not moved back to its home node from an online node`,
       fix: manual,
     };
   return within(at, MIN_ONLINE_MS)
     ? {
-        what: `it has been back for ${formatDuration(now - at)}, and takes back what lives there after ${formatDuration(MIN_ONLINE_MS)}`,
-        fix: `wait, or \`proxwarden failover ${guest.name}\``,
+        what: `the home node has been back online for ${formatDuration(now - at)}, and becomes a target after ${formatDuration(MIN_ONLINE_MS)}`,
+        fix: `wait, or run \`proxwarden failover ${guest.name}\``,
         waits: true,
       }
     : null;

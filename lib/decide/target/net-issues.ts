@@ -14,7 +14,7 @@ export function netIssues(
       blockingIssue(
         `there is no bridge ${bridge} for ${key}`,
         /^vmbr\d+$/.test(bridge)
-          ? `make ${bridge} on ${node}; a token without SDN.Use on it does not see it`
+          ? `create ${bridge} on ${node}; if it exists, the token lacks SDN.Use on it`
           : `create the bridge or vnet ${bridge} on ${node}; if it exists, the token lacks SDN.Use on it, which \`proxwarden init --rights\` grants`,
       ),
     ];
@@ -23,8 +23,8 @@ export function netIssues(
     return barred
       ? [
           blockingIssue(
-            `${bridge} does not let VLAN ${tag} of ${key} through`,
-            `add it to bridge-vids of ${bridge}`,
+            `${bridge} does not allow VLAN ${tag} of ${key}`,
+            `add VLAN ${tag} to bridge-vids of ${bridge}`,
           ),
         ]
       : [];
@@ -35,7 +35,7 @@ export function netIssues(
     ? [
         blockingIssue(
           `${bridge} is not VLAN aware and has no port, so ${key} cannot have VLAN ${tag}`,
-          `make ${bridge} VLAN aware, or give it a port`,
+          `make ${bridge} VLAN aware, or add a port to it`,
         ),
       ]
     : [];

@@ -62,7 +62,7 @@ function hostPathIssues(
   ];
   return needs.length === 0
     ? []
-    : [lossIssue(`it starts only if ${node} has ${needs.join(', ')}`, `look on ${node}`)];
+    : [lossIssue(`the copy starts only if ${node} has ${needs.join(', ')}`, `check this on ${node}`)];
 }
 
 function storageIssues(
@@ -78,21 +78,21 @@ function storageIssues(
   return [...used].flatMap(([name, mounts]): RestoreIssue[] => {
     const compare = `compare failover.restoreStorage with \`pvesm status\` on ${node}; the token needs Datastore.Audit on it`;
     const storage = storages.find((s) => s.storage === name);
-    if (storage === undefined) return [blockingIssue(`storage ${name} is not there`, compare)];
+    if (storage === undefined) return [blockingIssue(`storage ${name} was not found`, compare)];
     if (!storage.active) return [blockingIssue(`storage ${name} is not active`, compare)];
     if (!storage.content.includes(content))
       return [
         blockingIssue(
-          `storage ${name} does not take ${type === 'qemu' ? 'disks of virtual machines' : 'container disks'} (no ${content} content)`,
-          `\`pvesm set ${name} --content ${[...storage.content, content].join(',')}\` in cluster ${cluster}, or another failover.restoreStorage`,
+          `storage ${name} does not accept ${type === 'qemu' ? 'VM disks' : 'container disks'} (no ${content} content)`,
+          `run \`pvesm set ${name} --content ${[...storage.content, content].join(',')}\` in cluster ${cluster}, or set another failover.restoreStorage`,
         ),
       ];
     const unsized = mounts.find(({ bytes }) => bytes === 0);
     if (unsized !== undefined && BLOCK_STORAGES.includes(storage.type ?? ''))
       return [
         blockingIssue(
-          `${unsized.key} has no size limit where it is, and ${name} (${storage.type ?? ''}) can't make a disk without a size`,
-          `\`${guestCommand({ vmid, type }, 'resize', `${unsized.key} 20G`)}\` on its node gives it one, then make a new backup; or name another failover.restoreStorage`,
+          `${unsized.key} has no size limit, and ${name} (${storage.type ?? ''}) cannot create a disk without a size`,
+          `run \`${guestCommand({ vmid, type }, 'resize', `${unsized.key} 20G`)}\` on its node to set a size, then create a new backup; or set another failover.restoreStorage`,
         ),
       ];
     const size = volumeBytes({ mounts });
@@ -104,7 +104,7 @@ function storageIssues(
 function spaceIssues(storage: RestoreTarget['storages'][number], own: ReservedSpace): RestoreIssue[] {
   const { storage: name, node, total, used, promised = { size: 0, need: 0 } } = storage;
   if (total === null || used === null) return [];
-  const fix = `free space on ${name} of ${node}, or name another failover.restoreStorage`;
+  const fix = `free space on ${name} of ${node}, or set another failover.restoreStorage`;
   const has = (bytes: number): string => `storage ${name} has ${formatSize(Math.max(bytes, 0))} free`;
   const free = total - used - promised.need;
   const reserve = freeSpaceReserve(storage);
@@ -114,7 +114,7 @@ function spaceIssues(storage: RestoreTarget['storages'][number], own: ReservedSp
     const including = reserve > 0 ? `, including a reserve of ${formatSize(reserve)}` : '';
     return [
       blockingIssue(
-        `${has(free)}${others}, and ${formatSize(own.need + reserve)} are needed${including}`,
+        `${has(free)}${others}, but ${formatSize(own.need + reserve)} are needed${including}`,
         fix,
       ),
     ];
@@ -122,7 +122,7 @@ function spaceIssues(storage: RestoreTarget['storages'][number], own: ReservedSp
   const left = total - used - Math.max(promised.size, promised.need);
   return left >= own.size
     ? []
-    : [capacityWarning(`${has(left)}, and its disks may grow to ${formatSize(own.size)}`, fix)];
+    : [capacityWarning(`${has(left)}, but the disks may grow to ${formatSize(own.size)}`, fix)];
 }
 
 /** Storages whose disks are block devices, which need a size at creation (Proxmox's source, unmeasured). */
@@ -138,14 +138,16 @@ function memoryIssues(
 ): RestoreIssue[] {
   const { total, used, promised, held } = memory;
   if (total === null) return [];
-  const fix = `free memory on ${node}, or name another node under nodes`;
+  const fix = `free memory on ${node}, or add another node to nodes in the inventory`;
   const free = (bytes: number): string =>
-    `${formatSize(Math.max(bytes, 0))} of memory free${promised > 0 ? ` (beside ${formatSize(promised)} promised to others)` : ''}`;
+    `${formatSize(Math.max(bytes, 0))} of free memory${promised > 0 ? ` (after ${formatSize(promised)} reserved for other guests)` : ''}`;
   if (memoryUsed !== null && total - held < memoryUsed)
-    return [blockingIssue(`it has ${free(total - held)}, and ${formatSize(memoryUsed)} are needed`, fix)];
+    return [
+      blockingIssue(`the node has ${free(total - held)}, but ${formatSize(memoryUsed)} are needed`, fix),
+    ];
   return may === null || used === null || total - used >= may
     ? []
-    : [capacityWarning(`${free(total - used)}, and the copy may take ${formatSize(may)}`, fix)];
+    : [capacityWarning(`${free(total - used)}, but the copy may use ${formatSize(may)}`, fix)];
 }
 
 /** The values of PVE's `arch` that a machine can run. */
@@ -159,5 +161,5 @@ function architectureIssues(arch: string | null, { machine }: RestoreTarget): Re
   const runs = machine === null ? undefined : SUPPORTED_ARCHITECTURES[machine];
   return arch === null || runs === undefined || runs.includes(arch)
     ? []
-    : [blockingIssue(`its processor (${machine ?? ''}) does not run ${arch} containers`, null)];
+    : [blockingIssue(`the node's processor (${machine ?? ''}) cannot run ${arch} containers`, null)];
 }

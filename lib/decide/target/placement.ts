@@ -157,9 +157,9 @@ function unverifiedFacts({ target, free, issues }: Candidate, input: PlacementIn
   );
   return [
     ...issues.flatMap(({ severity, what }) => (severity === 'tight' ? [`on ${target.node}: ${what}`] : [])),
-    ...(memory === null ? ['what memory it needs is not known'] : []),
-    ...(free === null ? [`how much memory ${target.node} has free is not known`] : []),
-    ...storages.map(({ storage }) => `how much room ${storage} has there is not known`),
+    ...(memory === null ? ['the memory requirement of the guest is unknown'] : []),
+    ...(free === null ? [`the free memory of ${target.node} is unknown`] : []),
+    ...storages.map(({ storage }) => `the free space of ${storage} on ${target.node} is unknown`),
   ];
 }
 
@@ -219,25 +219,25 @@ function nodeBlocker(
 ): Blocker | null {
   if (!clustersOf(guest, undefined).includes(target.cluster))
     return {
-      what: `nobody would look for a copy in cluster ${target.cluster}`,
+      what: `ProxWarden does not monitor cluster ${target.cluster} for copies of ${guest.name}`,
       fix: `add ${target.cluster}/${target.node} to nodes of ${guest.name}`,
     };
   if (target.cluster !== current.cluster && guest.failover.identity === 'same-vmid')
     return {
-      what: 'failover.identity: same-vmid moves it within its cluster only',
-      fix: `set failover.identity: new-vmid for ${guest.name}: elsewhere its copy has the same vmid where that is free`,
+      what: 'failover.identity: same-vmid only works within one cluster',
+      fix: `set failover.identity: new-vmid for ${guest.name}; in another cluster the copy still gets the same vmid if it is free`,
     };
   if (target.cluster === current.cluster && target.node === current.node)
-    return blocker('it is there already', 'current-node');
+    return blocker('the guest is already on this node', 'current-node');
   const view = observation.clusters[target.cluster];
   // The surviving node of two regains quorum before the copy is created.
   const quorate = view?.quorate === true || view?.leftAlone?.other === current.node;
   if (view === undefined || view.via === null || !quorate)
-    return blocker(`no node with quorum answers in cluster ${target.cluster}`);
+    return blocker(`no node with quorum responds in cluster ${target.cluster}`);
   const node = view.nodes.find((n) => n.name === target.node);
   if (node === undefined) return blocker(`there is no node ${target.node} in cluster ${target.cluster}`);
-  if (!node.online) return blocker('it is offline', 'offline');
-  if (node.apiAnswers !== true) return blocker('its API does not answer');
+  if (!node.online) return blocker('the node is offline', 'offline');
+  if (node.apiAnswers !== true) return blocker('its API does not respond');
   const resting = nodeInMaintenance({ state, observation, now: observation.at }, target);
   return resting === null ? null : { what: resting.why, fix: resting.flip };
 }
@@ -247,7 +247,10 @@ function antiAffinityBlocker(target: Target, { apart }: PlacementInput): Blocker
   const why = antiAffinityConflict(apart, target);
   return why === null
     ? null
-    : { what: why, fix: 'name another node under nodes, or take it out of that group' };
+    : {
+        what: why,
+        fix: 'add another node to nodes in the inventory, or remove the guest from that keepApart group',
+      };
 }
 
 /** Why the backup or the vmid is not available there; null: both are. */
@@ -258,7 +261,7 @@ function backupOrVmidBlocker(
   const view = observation.clusters[cluster];
   const { storage } = guestForCluster(guest, cluster).backup;
   if (view?.storages.some((s) => s.node === node && s.storage === storage && s.active) !== true)
-    return blocker(`it can't see the backup storage ${storage}`, 'backup-storage');
+    return blocker(`the backup storage ${storage} is not available on this node`, 'backup-storage');
   const archive = backup === null ? null : archiveOf(backup.volid);
   const listed = observation.backups.some(
     (b) => b.cluster === cluster && b.storage === storage && archiveOf(b.volid) === archive,
@@ -267,13 +270,13 @@ function backupOrVmidBlocker(
   if (archive !== null && cluster !== current.cluster && !listed)
     return {
       what: `its storage ${storage} does not list ${archive}`,
-      fix: `let cluster ${cluster} see the same backups, and name that storage under backup.storageIn`,
+      fix: `give cluster ${cluster} access to the same backups, and set that storage in backup.storageIn`,
     };
   const vmid = vmidIn(cluster);
   if (vmid === null)
     return {
-      what: 'all vmids that a copy may take there are taken',
-      fix: `\`proxwarden cleanup ${guest.name}\` deletes older copies; or name vmids that are free in cluster ${cluster} under failover.vmids`,
+      what: 'all vmids for copies are in use in that cluster',
+      fix: `run \`proxwarden cleanup ${guest.name}\` to delete older copies, or add vmids that are free in cluster ${cluster} to failover.vmids`,
     };
   const there = view.guests.find((g) => g.vmid === vmid);
   // With `same-vmid` the current copy frees the vmid, and in a failback so does a retired copy on the target node.
@@ -283,5 +286,5 @@ function backupOrVmidBlocker(
       (over !== null && over.node === node && isSameLocation({ ...there, cluster }, over)));
   return there === undefined || freesVmid
     ? null
-    : blocker(`vmid ${vmid} is taken by ${there.name || 'a guest'} on ${there.node}`, 'vmid-taken');
+    : blocker(`vmid ${vmid} is in use by ${there.name || 'a guest'} on ${there.node}`, 'vmid-taken');
 }

@@ -117,7 +117,7 @@ function whySlotsFull(
   const full = (here: readonly PendingCopy[], where: string, limit: number, key: string): string | null =>
     here.length < limit * deep
       ? null
-      : `${restoringText(here, where)}, the limit is ${limit} (limits.${key})`;
+      : `${restoringText(here, where)}, and the limit is ${limit} (limits.${key})`;
   return (
     full(
       those.filter((copy) => copy.target.cluster === target.cluster && copy.target.node === target.node),

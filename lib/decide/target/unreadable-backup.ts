@@ -25,11 +25,11 @@ export function nodesUnableToRead(
   );
   const older = chosen ?? tooOld;
   const blocker = {
-    what: `it failed twice to read ${backup.volid}`,
+    what: `the node failed twice to read ${backup.volid}`,
     fix:
       older === null
-        ? `add another node to nodes, or try again: ${acceptLossCommand(guest, backup, rules)}`
-        : `use the previous backup: ${acceptLossCommand(guest, older, rules)}`,
+        ? `add another node to nodes, or try again with ${acceptLossCommand(guest, backup, rules)}`
+        : `to use the previous backup, run ${acceptLossCommand(guest, older, rules)}`,
   };
   return new Map(nodes.map((node) => [node, blocker]));
 }

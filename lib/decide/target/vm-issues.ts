@@ -24,7 +24,7 @@ export function vmLimitations({ identity, restoreVia }: Partial<ProtectedGuest['
       ? [
           {
             what: 'failover.identity: same-vmid is for containers only',
-            fix: 'set failover.identity: new-vmid for it',
+            fix: 'set failover.identity: new-vmid for this VM',
           },
         ]
       : []),
@@ -32,7 +32,7 @@ export function vmLimitations({ identity, restoreVia }: Partial<ProtectedGuest['
       ? [
           {
             what: 'failover.restoreVia: shell is for containers only',
-            fix: 'set failover.restoreVia: api for it',
+            fix: 'set failover.restoreVia: api for this VM',
           },
         ]
       : []),
@@ -50,16 +50,16 @@ export function vmIssues(
     ...(config.template
       ? [
           blockingIssue(
-            'it is a template, and so would its copy be',
-            'protect a virtual machine made from it',
+            'the guest is a template, which cannot be started',
+            'protect a VM that was created from the template',
           ),
         ]
       : []),
     ...(vm?.hibernated === true
       ? [
           blockingIssue(
-            'it is hibernated, and so can be neither backed up nor stopped',
-            `wake it: \`qm resume ${vmid}\``,
+            'the VM is hibernated, so it cannot be backed up or stopped',
+            `run \`qm resume ${vmid}\` on its node`,
           ),
         ]
       : []),
@@ -69,8 +69,8 @@ export function vmIssues(
       ? []
       : [
           lossIssue(
-            `its ${[...(hookscript === null ? [] : [`hookscript ${hookscript}`]), ...(vm?.args == null ? [] : ['args'])].join(' and ')} come along and run as root on the other node, too`,
-            'look whether they suit every node of its list',
+            `the copy keeps the ${[...(hookscript === null ? [] : [`hookscript ${hookscript}`]), ...(vm?.args == null ? [] : ['args'])].join(' and ')}, which will run as root on the target node`,
+            'check that this works on every target node',
           ),
         ]),
   ];
@@ -80,15 +80,15 @@ export function vmIssues(
 function diskIssue({ key, kind, dumped }: Mount, acceptLoss: readonly string[]): RestoreIssue {
   if (dumped)
     return lossIssue(
-      `${key} is a passed-through disk: the copy gets its data on a volume of the same size`,
+      `${key} is a passed-through disk; the copy gets its data on a volume of the same size`,
       null,
     );
   if (acceptLoss.includes(key))
-    return lossIssue(`${key} is left out of backups: the copy lacks that disk`, null);
+    return lossIssue(`${key} is excluded from backups, so the copy lacks that disk`, null);
   return kind === 'device'
     ? blockingIssue(`${key} is a passed-through disk, which stays with its node`, acceptLossHint(key))
     : blockingIssue(
-        `${key} is left out of backups: the copy would lack that disk`,
-        `take backup=0 off ${key} and make a new backup; ${acceptLossHint(key)}`,
+        `${key} is excluded from backups, so the copy would lack that disk`,
+        `remove backup=0 from ${key} and create a new backup; or ${acceptLossHint(key)}`,
       );
 }

@@ -210,7 +210,7 @@ function stepDurationMs(step: StepRecord): number {
  * time.
  */
 export function recoveryEstimateText(ms: number, { answers }: Pick<RecoveryEstimate, 'answers'>): string {
-  return `${answers ? 'back' : 'up again'} in about ${formatRoughDuration(ms)}`;
+  return `${answers ? 'back online' : 'running again'} in about ${formatRoughDuration(ms)}`;
 }
 
 /** The operation's reason, and how long it should take, if that is known. */

@@ -13,43 +13,43 @@ export function leavePoolCommand(vmid: number): string {
  */
 export const ROLE_PRIVILEGES = {
   ProxWardenSee: {
-    'Sys.Audit': 'see nodes, tasks and votes',
+    'Sys.Audit': 'read nodes, tasks and quorum votes',
   },
   ProxWardenGuard: {
-    'Sys.Console': 'keep a dead node’s guests down; gives no shell',
+    'Sys.Console': 'set autostart blocks; grants no shell',
   },
   ProxWardenWitness: {
-    'Sys.AccessNetwork': 'ask this node whether it reaches the other',
+    'Sys.AccessNetwork': 'check whether this node reaches its peer',
   },
   ProxWarden: {
-    'VM.Audit': 'see containers and virtual machines',
-    'VM.Backup': 'back them up, restore their backups',
-    'VM.PowerMgmt': 'start and stop them',
-    'VM.Config.Options': 'write their notes, tags and onboot',
-    'VM.Allocate': 'make copies, delete them again',
+    'VM.Audit': 'list containers and VMs',
+    'VM.Backup': 'back up and restore guests',
+    'VM.PowerMgmt': 'start and stop guests',
+    'VM.Config.Options': 'set notes, tags and onboot',
+    'VM.Allocate': 'create and delete copies',
   },
   ProxWardenVm: {
-    'VM.GuestAgent.Audit': 'ask a VM’s guest agent whether it is up',
-    'VM.Config.CDROM': 'take an old node’s image out of a VM’s drive',
-    'VM.Config.HWType': 'leave out the USB sticks of a VM’s old node',
+    'VM.GuestAgent.Audit': 'ping a VM’s guest agent',
+    'VM.Config.CDROM': 'eject node-local ISO images from copies',
+    'VM.Config.HWType': 'remove node-local USB devices from copies',
   },
   ProxWardenBridges: {
     'VM.Config.Network': 'connect a copy to the bridge of its node',
   },
   ProxWardenStore: {
-    'Datastore.Audit': 'see backups and free space',
+    'Datastore.Audit': 'list backups and free space',
     'Datastore.AllocateSpace': 'write backups and disks',
   },
   PVESDNUser: {
     'SDN.Use': 'connect copies to their network',
   },
   PVEMappingUser: {
-    'Mapping.Use': 'give copies mapped USB sticks and cards',
+    'Mapping.Use': 'use mapped USB and PCI devices in copies',
   },
   ProxWardenDrill: {
-    'VM.Config.Network': 'keep test copies off the network',
-    'VM.Config.Disk': 'choose where their disks go',
-    'VM.GuestAgent.Unrestricted': 'ask test copies of VMs their checks',
+    'VM.Config.Network': 'disconnect test copies from the network',
+    'VM.Config.Disk': 'choose the storage of test copies',
+    'VM.GuestAgent.Unrestricted': 'run checks inside test copies of VMs',
   },
 } as const satisfies Record<string, Readonly<Record<string, string>>>;
 export type Role = keyof typeof ROLE_PRIVILEGES;

@@ -120,7 +120,7 @@ export function fenceContradiction(reads: readonly PowerReading[]): string | nul
   const off = reads.find((read) => read.power === 'off');
   const on = reads.find((read) => read.power === 'on');
   if (off === undefined || on === undefined) return null;
-  return [off, on].map((read) => `${read.driver} says ${read.power} (${read.detail})`).join(', ');
+  return [off, on].map((read) => `${read.driver} reports power ${read.power} (${read.detail})`).join(', ');
 }
 
 /** Identifies the devices behind a fence, so that two nodes on the same device are noticed. */

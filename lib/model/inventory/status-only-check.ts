@@ -11,4 +11,4 @@ export function hasOnlyStatusCheck({ checks, require }: Pick<ProtectedGuest, 'ch
 }
 
 /** Describes this in messages. */
-export const STATUS_ONLY_TEXT = 'only that it runs is checked, not that its service answers';
+export const STATUS_ONLY_TEXT = 'only the guest status is checked, not its service';

@@ -318,7 +318,11 @@ export const State = z.object({
     .object({
       at: z.number(),
       found: z.array(
-        z.object({ key: z.string(), title: z.string().default('ProxWarden needs you'), text: z.string() }),
+        z.object({
+          key: z.string(),
+          title: z.string().default('ProxWarden requires action'),
+          text: z.string(),
+        }),
       ),
       /** The outcome for each guest if its node fails, as `doctor` reports it; absent: not checked yet. */
       ifNodeDies: z.record(z.string(), z.enum(['automatic', 'by-hand', 'nothing', 'blocked'])).optional(),
@@ -333,7 +337,7 @@ export const State = z.object({
         since: z.number(),
         toldAt: z.number().nullable(),
         container: z.string().nullable(),
-        title: z.string().default('ProxWarden needs you'),
+        title: z.string().default('ProxWarden requires action'),
         text: z.string(),
         /** The next step for the operator. */
         next: z.string().optional(),
