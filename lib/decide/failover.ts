@@ -236,8 +236,6 @@ function decideWith(input: GuestCase, standby: ObservedStandby | null): Failover
     why: describeAction(input, {
       from: current,
       to: targetLabel(target, guest.cluster),
-      isFailback:
-        input.request?.mode === 'planned' && home?.cluster === target.cluster && home.node === target.node,
       vmid,
       backup: chosen,
       fence: [...fence],
@@ -272,7 +270,6 @@ function describeAction(
   {
     from,
     to,
-    isFailback,
     vmid,
     backup,
     fence,
@@ -282,7 +279,6 @@ function describeAction(
   }: {
     from: Copy;
     to: string;
-    isFailback: boolean;
     vmid: number;
     backup: BackupView | null;
     fence: readonly string[];
@@ -317,7 +313,7 @@ function describeAction(
             `restore the backup of ${formatAgo(createdAtByHostClock(backup), now)} ${restore} to replace ${original}`,
           ]),
   ];
-  return `${isFailback ? `fail back to ${to}: ` : ''}${steps.join(', then ')}`;
+  return steps.join(', then ');
 }
 
 function blockedOutcome(gate: Gate): FailoverOutcome {

@@ -38,9 +38,9 @@ export function flappingGate({ guest, record, now }: GuestCase): Gate | null {
 }
 
 /**
- * The current copy's failed node (`cluster/node`), if the failover requires that node to be proven off (P3). The alarm
+ * The current copy's failed node (`cluster/node`), if the failover requires that node to be fenced. The alarm
  * is then certainly real, and all guests of the node count as one failover. Null: the failover counts separately, since
- * the node is online or the cluster's report (P1) is sufficient.
+ * the node is online or the cluster's report is sufficient.
  */
 export function nodeNeedingFence(input: GuestCase): string | null {
   const { guest, copies, observation } = input;

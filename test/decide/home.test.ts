@@ -55,16 +55,3 @@ test('only what answers, or was stopped on purpose, goes home', () => {
     { unhealthy: false, unknown: false },
   );
 });
-
-test('only a planned move to the home node is described as a failback', () => {
-  const moveTo = (node: string): string => {
-    const decision = world()
-      .copy()
-      .stops('pve1', 101)
-      .decides('dns', { mode: 'planned', to: { cluster: 'home', node } });
-    assert.equal(decision.kind, 'failover', decision.why);
-    return decision.why;
-  };
-  assert.match(moveTo('pve1'), /^fail back to pve1: stop and back up CT 1000101 on pve2, then restore /);
-  assert.match(moveTo('pve3'), /^stop and back up CT 1000101 on pve2, then restore /);
-});
