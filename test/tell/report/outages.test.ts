@@ -40,8 +40,8 @@ test('an outage has its beginning, its end, its cause, and what was done about i
   const outages = outagesOf(
     [told(AT, true, AT - 2 * MINUTE), told(AT + 3 * MINUTE, false, AT - 2 * MINUTE)],
     [
-      operation(AT + MINUTE, { move: 'pve1/101 → pve2/1000101' }),
-      operation(AT + 10, { kind: 'restart', status: 'failed' }),
+      operation(AT + MINUTE, { moveText: 'CT 101 on pve1 → CT 1000101 on pve2' }),
+      operation(AT + 10, { kind: 'restart', label: 'restart', status: 'failed' }),
       operation(AT + 5, { kind: 'backup' }),
       operation(AT + 5, { container: 'dns' }),
       operation(AT - 60 * MINUTE, {}),
@@ -54,7 +54,7 @@ test('an outage has its beginning, its end, its cause, and what was done about i
       until: AT + 3 * MINUTE,
       lasts: false,
       cause: 'no: answer',
-      done: ['restart: failed', 'failover pve1/101 → pve2/1000101'],
+      done: ['restart: failed', 'failover (CT 101 on pve1 → CT 1000101 on pve2)'],
     },
   ]);
 });
@@ -83,12 +83,12 @@ test('one that lasts, and those of which another runner has seen the other half'
     ).map(({ since, lasted, cause }) => [(since - AT) / MINUTE, lasted, cause]);
   assert.deepEqual(rows({ web }), [
     [9, '3 min so far', 'no: answer'],
-    [1, 'not known here', 'no: answer'],
+    [1, 'not recorded on this host', 'no: answer'],
     [-9, '9 min', null],
   ]);
   assert.deepEqual(rows({}), [
-    [9, 'not known here', 'no: answer'],
-    [1, 'not known here', 'no: answer'],
+    [9, 'not recorded on this host', 'no: answer'],
+    [1, 'not recorded on this host', 'no: answer'],
     [-9, '9 min', null],
   ]);
 });

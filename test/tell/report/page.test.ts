@@ -143,7 +143,7 @@ test('the page: nothing is fetched, all can be read, and everything is reached',
   assert.ok(
     has('image', /^web: \d+ of the last 90 days with an outage$/) &&
       has('image', /^web: 1 of the last 72 hours with a failure$/) &&
-      has('image', /^web: latency, hour by hour, up to \d+ ms$/),
+      has('image', /^web: hourly latency, up to \d+ ms$/),
   );
   await press(browser, 'Tab');
   assert.equal(await browser.evaluate('document.activeElement.textContent'), 'Skip to the containers');
@@ -214,7 +214,7 @@ test(
     };
     const looks = (): Promise<unknown> =>
       browser.evaluate(`[
-        document.title.startsWith('OLD: '),
+        document.title.startsWith('OUTDATED: '),
         document.getElementById('old').getClientRects().length > 0,
         getComputedStyle(document.documentElement).filter,
         decodeURIComponent(document.querySelector('link').href).includes('#6e7781'),

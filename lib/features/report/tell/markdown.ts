@@ -8,6 +8,7 @@ import { groupedFindings } from '../../doctor/tell/doctor.ts';
 import { auditCells, offTexts } from '../../doctor/tell/audit/phrases.ts';
 import { code, list, escapeMarkdown, table } from '../../../tell/formats/markdown.ts';
 import { nodeCells } from '../../../tell/views/node-table.ts';
+import { locationCell } from '../../../tell/views/status-table.ts';
 import { latencyText, percentText } from './figures.ts';
 import type { PredictedOutcome, Report, ReportGuest } from './model.ts';
 import { outageRows } from './outages.ts';
@@ -34,7 +35,7 @@ export function reportMarkdown(report: Report): string {
     ...(notices.length === 0 ? [] : [list(notices.map((text) => `⚠ ${escapeMarkdown(text)}`))]),
     '## Nodes',
     table(
-      ['Node', 'State', 'Power', 'Last response', 'Detail'],
+      ['Node', 'State', 'Power', 'Last seen', 'Detail'],
       nodeCells(nodes, at).map((cells) => cells.map(escapeMarkdown)),
     ),
     `## ${name}s`,
@@ -123,12 +124,12 @@ export function reportMarkdown(report: Report): string {
           operations.map((op) => [
             formatStamp(op.startedAt),
             escapeMarkdown(op.container),
-            op.kind,
+            op.label,
             op.status,
             op.endedAt === null ? '–' : formatDuration(op.endedAt - op.startedAt),
             op.outageMs === null ? '–' : formatDuration(op.outageMs),
             op.lostMs === null ? '–' : formatDuration(op.lostMs),
-            escapeMarkdown(op.move ?? '–'),
+            escapeMarkdown(op.moveText ?? '–'),
           ]),
         ),
   ].join('\n\n');
@@ -139,7 +140,7 @@ function guestRow(guest: ReportGuest, at: number): string[] {
   return [
     `**${escapeMarkdown(guest.container)}**${guest.mode === 'protect' ? '' : ` (${guest.mode} only)`}`,
     `${guest.error === null ? `${guest.verdict}: ` : ''}${escapeMarkdown(guest.detail)}`,
-    escapeMarkdown(guest.where),
+    escapeMarkdown(locationCell(guest)),
     `${latencyText(week.p50Ms)} / ${latencyText(week.p95Ms)}`,
     `${percentText(week.availability)} / ${percentText(month.availability)}`,
     escapeMarkdown(
@@ -156,7 +157,7 @@ function guestRow(guest: ReportGuest, at: number): string[] {
 
 const FATES: Readonly<Record<PredictedOutcome['outcome'], string>> = {
   automatic: 'would recover',
-  'by-hand': 'would require confirmation',
+  'by-hand': 'would need approval',
   nothing: 'no action',
   blocked: '**blocked**',
 };

@@ -77,8 +77,8 @@ const ENDS: Readonly<Record<Exclude<HistoryRow['status'], 'done'>, string>> = {
   error: 'failed',
 };
 
-function remedyText({ kind, status, move }: HistoryRow): string {
-  const what = move === null ? kind : `${kind} ${move}`;
+function remedyText({ label, status, moveText }: HistoryRow): string {
+  const what = moveText === null ? label : `${label} (${moveText})`;
   return status === 'done' ? what : `${what}: ${ENDS[status]}`;
 }
 

@@ -3,6 +3,7 @@ import { guestLabel, guestNoun } from '../../../model/cluster/guest-kind.ts';
 import { drillHistoryText } from '../../../model/copies/drill-text.ts';
 import { standbyText } from '../../../decide/standby/overview.ts';
 import { capitalize } from '../../../util/text.ts';
+import { locationCell } from '../../../tell/views/status-table.ts';
 import { bars, curve } from './charts.ts';
 import { latencyText, percentText } from './figures.ts';
 import { html, type Html, type Value } from './html.ts';
@@ -40,10 +41,11 @@ export function guestsTable({ at, containers, looked }: Report): Html {
   );
 }
 
-function stateOf({ error, verdict, detail, current, cluster, where }: ReportGuest): Value {
+function stateOf(guest: ReportGuest): Value {
+  const { error, verdict, detail, current, cluster } = guest;
   const place =
     current === null
-      ? where
+      ? locationCell(guest)
       : `${current.cluster === cluster ? '' : `${current.cluster}/`}${current.node}, ${guestLabel(current)}`;
   return html`${badge(error === null ? (VERDICTS[verdict] ?? 'warn') : 'bad', error === null ? verdict : 'error state')}
     ${place}<span class="sub">${detail}</span>`;
@@ -115,7 +117,7 @@ function backupOf({ backup: { kind, text }, drilled, standby }: ReportGuest, now
 
 const FATES: Readonly<Record<PredictedOutcome['outcome'], readonly [Severity, string]>> = {
   automatic: ['ok', 'would recover'],
-  'by-hand': ['warn', 'would require confirmation'],
+  'by-hand': ['warn', 'would need approval'],
   nothing: ['mute', 'no action'],
   blocked: ['bad', 'would stay down'],
 };

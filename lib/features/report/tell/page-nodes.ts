@@ -13,7 +13,7 @@ export function nodesTable({ nodes, at }: Pick<Report, 'nodes' | 'at'>): Html {
       kind: 'nodes',
       caption: 'Last known state of each node',
       unseen: true,
-      columns: { Node: '', State: 'bare', Power: '', 'Last response': '', Detail: '' },
+      columns: { Node: '', State: 'bare', Power: '', 'Last seen': '', Detail: '' },
     },
     nodeCells(nodes, at).map(([name = '', state = '', ...rest]) => [
       name,

@@ -1,4 +1,5 @@
 /** The page's timeline of operations. Pure. */
+import { stepLabel } from '../../../model/step-names.ts';
 import { formatDuration } from '../../../util/units.ts';
 import type { HistoryRow } from '../../../tell/views/history.ts';
 import { html, type Html } from './html.ts';
@@ -20,7 +21,7 @@ export function timeline(operations: readonly HistoryRow[]): Html {
       (row) =>
         html` <li class="${ENDS[row.status]}">
           ${time(row.startedAt)}
-          <h3>${row.kind} of ${row.container} ${badge(ENDS[row.status], row.status)}</h3>
+          <h3>${row.label} of ${row.container} ${badge(ENDS[row.status], row.status)}</h3>
           <p class="small">${factsOf(row).join(' · ')}</p>
           <details>
             <summary>
@@ -44,7 +45,7 @@ export function timeline(operations: readonly HistoryRow[]): Html {
                 ${row.steps.map(
                   (step) =>
                     html`<tr>
-                      <th scope="row">${step.step}</th>
+                      <th scope="row">${stepLabel(step.step)}</th>
                       <td>${step.tookMs === null ? '–' : formatDuration(step.tookMs)}</td>
                       <td>${step.status === 'done' ? '' : `${step.status}: `}${step.note}</td>
                     </tr>`,
@@ -57,9 +58,9 @@ export function timeline(operations: readonly HistoryRow[]): Html {
   </ol>`;
 }
 
-function factsOf({ move, startedAt, endedAt, outageMs, lostMs, operation }: HistoryRow): string[] {
+function factsOf({ moveText, startedAt, endedAt, outageMs, lostMs, operation }: HistoryRow): string[] {
   return [
-    ...(move === null ? [] : [move]),
+    ...(moveText === null ? [] : [moveText]),
     endedAt === null ? 'not finished' : `took ${formatDuration(endedAt - startedAt)}`,
     ...(outageMs === null ? [] : [`downtime ${formatDuration(outageMs)}`]),
     ...(lostMs === null ? [] : [`data loss ${formatDuration(lostMs)}`]),

@@ -52,7 +52,7 @@ export function tiles(report: Report): Tile[] {
     .filter((c) => c.backup.at !== null)
     .toSorted((a, b) => (a.backup.at ?? 0) - (b.backup.at ?? 0))[0];
   const without = containers.filter((c) => c.backup.kind === 'none' || c.backup.kind === 'old').length;
-  const failover = operations.find((op) => op.kind === 'failover');
+  const failover = operations.find((op) => op.label === 'failover');
   return [
     {
       what: 'Last run',
