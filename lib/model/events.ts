@@ -108,6 +108,8 @@ export type Event =
       readonly kind: 'operation-ended';
       readonly operation: string;
       readonly of: Operation['kind'];
+      /** The failover was requested as a failback. */
+      readonly failback?: true | undefined;
       readonly container: string;
       readonly status: Operation['status'];
       readonly text: string;

@@ -150,7 +150,7 @@ export async function runFailover(
   return {
     status: 'done',
     text: [
-      `${op.container} ${action.stopped === undefined ? 'is running' : 'is'} on ${copy.node} as ${guestLabel(copy)}${action.stopped === undefined ? '' : ', stopped as before'}`,
+      `${op.data.failback === true ? 'failback complete, ' : ''}${op.container} ${action.stopped === undefined ? 'is running' : 'is'} on ${copy.node} as ${guestLabel(copy)}${action.stopped === undefined ? '' : ', stopped as before'}`,
       ...warnings,
     ].join('; '),
   };

@@ -33,6 +33,7 @@ export async function finishOperation(context: OperationContext, outcome: Operat
     kind: 'operation-ended',
     operation: op.id,
     of: op.kind,
+    failback: op.data.failback,
     container: op.container,
     status: outcome.status,
     text: outcome.text,

@@ -4,6 +4,7 @@ import type { PlacementInput } from '../../decide/target/placement.ts';
 import { existingReservations } from '../../decide/target/reservations.ts';
 import { pendingCopyOf } from '../../decide/target/restore-slots.ts';
 import type { PendingCopy } from '../../model/copies/pending-copy.ts';
+import { operationLabel } from '../../model/step-names.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Operation } from '../../model/operation.ts';
@@ -53,7 +54,7 @@ export function refuseBusy(
 /** Describes the failover or the node-failure rehearsal that is in progress; null if there is none. */
 export function failoverUnderWay(context: ActContext): string | null {
   const real = context.operations.running().find(({ kind }) => kind === 'failover');
-  if (real !== undefined) return `${real.container} is being failed over (${real.id})`;
+  if (real !== undefined) return `a ${operationLabel(real)} of ${real.container} is in progress (${real.id})`;
   const rehearsal = rehearsalJournals(context)
     .running()
     .find(({ kind, data }) => kind === 'rehearsal' && data.left !== true);

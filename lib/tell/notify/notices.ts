@@ -126,7 +126,14 @@ export function noticesOfOperation(op: Operation): Notice[] {
     op.status === 'running'
       ? null
       : endedNotice(
-          { ...base, ...failoverCost(op), backupAt: op.data.backupAt, status: op.status, text },
+          {
+            ...base,
+            ...failoverCost(op),
+            failback: op.data.failback,
+            backupAt: op.data.backupAt,
+            status: op.status,
+            text,
+          },
           op.endedAt ?? op.createdAt,
         );
   return end === null ? begin : [...begin, end];
@@ -164,7 +171,11 @@ function endedNotice(event: Ended, at: number): Notice | null {
   if (of !== 'failover' && of !== 'restart' && of !== 'start') return null;
   const [word, urgency] = ENDS[status];
   const topic = of === 'failover' ? 'failover' : 'restart';
-  const name = { failover: 'failover', restart: 'restart in place', start: 'start in place' }[of];
+  const name = {
+    failover: event.failback === true ? 'failback' : 'failover',
+    restart: 'restart in place',
+    start: 'start in place',
+  }[of];
   return {
     ...createNotice(
       at,

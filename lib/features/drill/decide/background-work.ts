@@ -1,5 +1,6 @@
 /** Decides whether a test, standby refresh or rehearsal may start automatically. Other work takes priority. Pure. */
 import type { Decision } from '../../../model/decision.ts';
+import { operationLabel } from '../../../model/step-names.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';
 import type { Operation } from '../../../model/operation.ts';
 import type { State } from '../../../model/state/state.ts';
@@ -23,7 +24,8 @@ export function whyBackgroundWorkWaits({
 }: Omit<BackgroundWorkInput, 'observation'>): string | null {
   if (state.paused !== null) return 'ProxWarden is paused';
   const other = running.find(({ data }) => data.left !== true);
-  if (other !== undefined) return `${other.id} (${other.kind} of ${other.container}) is in progress`;
+  if (other !== undefined)
+    return `${other.id} (${operationLabel(other)} of ${other.container}) is in progress`;
   const soon = decisions.find(isAboutToAct);
   return soon === undefined ? null : `${soon.container} may be failed over soon: ${soon.verdict.reason}`;
 }
