@@ -176,7 +176,7 @@ export async function runAttempts(
       return {
         status: 'error',
         whileAlive: true,
-        text: `${allFailedText(context, action, `${copy.node}: ${messageOf(error)}`)}; ${guestLabel(copy)} on ${copy.node} is left running because no other copy of ${op.container} is running; check its service, and whether its checks are correct`,
+        text: `${allFailedText(context, action, `${copy.node}: ${messageOf(error)}`)}; ${guestLabel(copy)} on ${copy.node} is left running because no other copy of ${op.container} is running; inspect its service, and verify that its checks are correct`,
       };
     await endAttempt(context, copy, { action, last, next: last ? most : op.attempt + 1 });
     if (!last)

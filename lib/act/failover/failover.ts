@@ -167,9 +167,7 @@ function replicaNotes({ state }: OperationContext, { from, backupAt }: FailoverA
 function assertNotSuspended({ op, state, runtime }: OperationContext): void {
   const suspension = suspensionGate(state.read(), op, runtime.clock.now());
   if (suspension !== null)
-    throw new CancelledError(
-      `canceled before anything was stopped, powered off or restored: ${suspension.evidence}`,
-    );
+    throw new CancelledError(`${suspension.evidence}; nothing was stopped, powered off or restored`);
 }
 
 /**

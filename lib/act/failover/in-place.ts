@@ -55,7 +55,7 @@ export async function runInPlace(
   if (suspension !== null)
     return {
       status: 'cancelled',
-      text: `canceled before anything was changed: ${suspension.evidence}`,
+      text: `${suspension.evidence}; nothing was changed`,
       calledOff: true,
     };
   try {
@@ -66,7 +66,7 @@ export async function runInPlace(
       return {
         status: 'error',
         whileAlive: true,
-        text: `${other.answers.probe} got a response while ${guestLabel(at)} was stopped (${other.answers.reason}), so the check reaches another machine; the guest will not be restarted or failed over until you correct the address in the inventory`,
+        text: `${other.answers.probe} got a response while ${guestLabel(at)} was stopped (${other.answers.reason}), so the check reaches another machine and the guest is not restarted again or failed over; correct the address in the inventory`,
       };
     const next =
       error instanceof UnexpectedResponseError ? '' : '; if the guest keeps failing, it will be failed over';

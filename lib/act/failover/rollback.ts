@@ -153,7 +153,7 @@ export async function rollBack(
 
 /** Advice for a service that fails on every node. All copies share the same data and the same checks. */
 function failsEverywhereAdvice({ guest: { name, checks } }: OperationContext): string {
-  return `no copy passed either, so run \`proxwarden check ${name}\` and verify that the ${checks.length === 1 ? 'check is' : 'checks are'} correct`;
+  return `the checks failed on the copy too, so run \`proxwarden check ${name}\` and verify that the ${checks.length === 1 ? 'check is' : 'checks are'} correct`;
 }
 
 /**

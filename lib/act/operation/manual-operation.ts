@@ -3,6 +3,7 @@
  * it. The task is stopped if that is safe. Otherwise the journal records it as running, and the next run waits for it.
  */
 import { guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
+import { operationLabel } from '../../model/step-names.ts';
 import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { FailedError, messageOf, ProxwardenError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { createdArchive } from '../../pve/task.ts';
@@ -168,7 +169,7 @@ async function leftoverLockText(
 export async function finishInterrupted(context: OperationContext): Promise<OperationOutcome> {
   const { op, operations, guest, signal } = context;
   const cut = interruptedStep(context);
-  const notRepeated = `an interrupted ${op.kind} is not repeated`;
+  const notRepeated = `an interrupted ${operationLabel(op)} is not repeated`;
   if (cut === null) return { status: 'cancelled', text: notRepeated };
   const cluster = op.data.target?.cluster ?? op.data.inPlace?.cluster ?? guest.cluster;
   const name = taskName(cut.task);

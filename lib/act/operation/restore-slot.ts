@@ -95,8 +95,7 @@ async function waitForSlot(
   for (;;) {
     const now = clock.now();
     const suspension = suspensionGate(state.read(), op, now);
-    if (suspension !== null)
-      throw new CancelledError(`canceled before anything was restored: ${suspension.evidence}`);
+    if (suspension !== null) throw new CancelledError(`${suspension.evidence}; nothing was restored`);
     const { why, alone, left } = tryAcquireSlot(context, action);
     if (why === null) return `waited ${formatDuration(now - from)} for other restores`;
     leftAt = left ? (leftAt ?? now) : null;
