@@ -20,7 +20,7 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Bench>>>> = {
   'Thousands of containers': { scale, 'state-write': stateWrite },
 };
 
-const PAGE = 'test/README.md';
+const PAGE = 'docs/measurements.md';
 const MARK = /(<!-- bench -->\n)[^]*(<!-- \/bench -->)/;
 
 function figure(value: number, unit: Measure['unit']): string {

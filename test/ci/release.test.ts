@@ -21,7 +21,7 @@ const skip = spawnSync('dpkg-deb', ['--version']).status !== 0 && 'there is no d
 
 /** The files that the packages are made of. */
 const NEEDED =
-  '.github LICENSE README.md dist inventory lib package.json scripts state/README.md test/README.md'.split(
+  '.github LICENSE README.md dist docs inventory lib package.json scripts'.split(
     ' ',
   );
 

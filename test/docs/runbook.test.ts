@@ -7,7 +7,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { executed } from './runbook.ts';
 
-const FILE = '.github/RUNBOOK.md';
+const FILE = 'docs/runbook.md';
 
 test('the runbook shows what its commands say', async () => {
   const text = readFileSync(FILE, 'utf8');

@@ -10,7 +10,7 @@ import { predictionRows } from '../../lib/features/doctor/tell/consequences.ts';
 import { healthyInventory, healthyWorld, visit, type Patient } from './clinic.ts';
 import { tried, unplugged, yaml } from './plants.ts';
 
-const FILE = '.github/SETUP.md';
+const FILE = 'docs/requirements.md';
 const BEGIN = '<!-- made by test/doctor/readme-table.test.ts -->';
 const END = '<!-- end -->';
 
@@ -36,7 +36,7 @@ const SETUPS: readonly (readonly [string, (patient: Patient) => void])[] = [
   ],
   ['two nodes, smart plugs', (p) => nodes(p, [1, 2])],
   [
-    'two nodes, smart plugs that have been tried, `lowerVotes: after-fence`',
+    'two nodes, rehearsed smart plugs, `lowerVotes: after-fence`',
     (p) => {
       nodes(p, [1, 2]);
       yaml(p, 'canaries:', 'shell: { ssh: { user: root } }\nlowerVotes: after-fence\ncanaries:');
@@ -106,7 +106,7 @@ test('the set-up page says of the usual hardware what doctor says of it', async 
   const rows: string[] = [];
   for (const [name, plant] of SETUPS) rows.push(await row(name, plant));
   const table = [
-    '| your hardware | a dead node | a dead service | a node cut off from the others |',
+    '| setup | the node fails | the service fails | the node is disconnected from the cluster |',
     '| --- | --- | --- | --- |',
     ...rows,
   ].join('\n');

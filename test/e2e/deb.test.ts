@@ -49,7 +49,7 @@ test(
       assert.ok(existsSync(join(dist, `${file}.cache`)), file);
     assert.equal(run(join(root, 'usr/bin/proxwarden'), '--version'), version);
     const doc = join(root, 'usr/share/doc/proxwarden');
-    for (const page of ['README.md', '.github/SETUP.md'])
+    for (const page of ['README.md', ...readdirSync('docs').flatMap((file) => (file.endsWith('.md') ? `docs/${file}` : []))])
       for (const [, link = ''] of readFileSync(join(doc, page), 'utf8').matchAll(/\]\(([^)#\s]+)/g))
         if (!link.startsWith('http'))
           assert.ok(existsSync(join(doc, dirname(page), link)), `${page}: ${link}`);

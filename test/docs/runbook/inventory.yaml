@@ -17,10 +17,11 @@ nodes:
 defaults:
   backup: { storage: nas, maxAge: 24h, keep: 3 }
   failover: { auto: true, restoreStorage: local }
-containers:
+guests:
   dns:
     vmid: 101
     priority: 1
+    failover: { auto: false }
     nodes: [pve2, pve3]
     checks: [tcp: '10.0.0.53:53']
   web:
