@@ -94,8 +94,11 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
           row.state === 'online' &&
           row.maintenance === null,
       );
-      const isHealthy = state.containers[container]?.verdict?.kind === 'healthy';
-      return home !== null && isHomeOnline && isHealthy && !busy.has(container) && isSelected(container)
+      const { verdict, current } = state.containers[container] ?? {};
+      // The observation may be older than a failback.
+      const isAway = current?.cluster !== home?.cluster || current?.node !== home?.node;
+      const canReturn = isAway && isHomeOnline && verdict?.kind === 'healthy';
+      return home !== null && canReturn && !busy.has(container) && isSelected(container)
         ? [{ container, home: `${home.cluster}/${home.node}` }]
         : [];
     }),

@@ -4,6 +4,7 @@ import { colorize } from '../../lib/cli/terminal/color.ts';
 import { isTransition } from '../../lib/model/events.ts';
 import { formatEvent } from '../../lib/tell/progress/format.ts';
 import { table } from '../../lib/tell/formats/tables.ts';
+import { wrapText } from '../../lib/tell/formats/wrap.ts';
 import { createReporter } from '../../lib/tell/progress/reporter.ts';
 import { statusTable, type StatusRow } from '../../lib/tell/views/status-table.ts';
 import { EVENTS } from '../tell/events.ts';
@@ -42,6 +43,10 @@ test('a table whose columns are too wide wraps its rows between them', () => {
     [],
   );
   assert.ok(text.includes(volid));
+});
+
+test('a guest is not split from its vmid', () => {
+  assert.deepEqual(wrapText('restored as CT 1000101', 16, ''), ['restored as', 'CT 1000101']);
 });
 
 test('a skipped step is logged only at debug level and in JSON', () => {

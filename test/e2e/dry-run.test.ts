@@ -21,10 +21,19 @@ test('a dry run announces itself and says what it would do', async (t) => {
   );
 });
 
-test('history shows a failback as a failback', async (t) => {
+test('history shows a failback as one, and status stops advising it', async (t) => {
   const stage = await openInside(t);
-  assert.equal((await stage.run('failover', 'web', '--planned')).code, 0);
+  await stage.run('check-and-failover');
+  await stage.nodeDies('pve1');
+  assert.equal((await stage.run('failover', 'web')).code, 0);
+  await stage.nodeReturns('pve1');
+  await stage.run('reconcile');
   assert.match((await stage.run('failback', 'web', '--dry-run')).stdout, /^web: failback: would /);
+  await stage.run('check-and-failover');
+  const advice = /`proxwarden failback web`/;
+  assert.match((await stage.run('status')).stdout, advice);
   assert.equal((await stage.run('failback', 'web')).code, 0);
+  // The last poll is from before the failback.
+  assert.doesNotMatch((await stage.run('status')).stdout, advice);
   assert.deepEqual((await stage.run('history')).stdout.match(/fail(?:over|back)/g), ['failback', 'failover']);
 });

@@ -70,11 +70,11 @@ function sentence(
 ): string {
   const belongs = home === null ? 'its home node is unknown' : `its home node is ${home.node}`;
   const { file = '', cluster } = inventory.guests[container] ?? {};
-  const failback = home === null ? null : `run \`proxwarden failback ${container}\` to move it back`;
+  const failback = home === null ? '' : `run \`proxwarden failback ${container}\` to move it back, or `;
   const next = written
     ? `wrote \`home: ${at.node}\` to ${file}`
     : at.cluster === cluster
-      ? `${failback === null ? '' : `${failback}, or `}set \`home: ${at.node}\` in ${file} to keep it on ${at.node}`
-      : `${failback === null ? '' : `${failback}, or `}give it an inventory entry in cluster ${at.cluster} to keep it there`;
+      ? `${failback}set \`home: ${at.node}\` in ${file} to keep it on ${at.node}`
+      : `${failback}give it an inventory entry in cluster ${at.cluster} to keep it there`;
   return `${container} runs as ${current}, but ${belongs}; ${next}`;
 }

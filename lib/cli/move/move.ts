@@ -30,11 +30,7 @@ async function confirmIfRunning(
   invocation: Invocation,
 ): Promise<void> {
   if (action?.sourceAlive === true)
-    await confirmAtTerminal(
-      `${container} is on an online node. It will be down while ProxWarden does the following:\n  ${why}`,
-      args,
-      invocation,
-    );
+    await confirmAtTerminal(`${container} will be down during this move:\n  ${why}`, args, invocation);
 }
 
 /** Whether the operator was prompted and agreed. Throws InputError if they decline. */

@@ -1,8 +1,8 @@
 /** Word-wraps text for terminals. Secrets are redacted first, because a split secret would no longer be recognized. */
 import { redact } from '../../util/redact.ts';
 
-/** A command in backquotes is one word, so that it can be copied. An arrow stays with the next word. */
-const WORDS = /(?:→ )?(?:`[^`\n]*`|\S)+/g;
+/** A command in backquotes is one word, so that it can be copied. An arrow stays with the next word, and CT or VM with its vmid. */
+const WORDS = /(?:→ )?(?:(?:CT|VM) (?=\d))?(?:`[^`\n]*`|\S)+/g;
 
 /** `whole`: a command longer than a line is not split; the terminal wraps it. */
 function wordsOf(text: string, width: number, whole: boolean): string[] {

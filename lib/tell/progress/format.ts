@@ -107,7 +107,7 @@ export function explainDecision(decision: Decision, dryRun = false): string[] {
   ];
   for (const gate of decision.gates) {
     lines.push(`  ${gate.ok ? 'pass' : 'FAIL'}  ${gate.gate.padEnd(8)} ${gate.evidence}`);
-    if (gate.flip !== null) lines.push(`        to fix: ${gate.flip}`);
+    if (gate.flip !== null) lines.push(`        to ${gate.ok ? 'change this' : 'fix'}: ${gate.flip}`);
   }
   for (const { what, why } of decision.rejected) lines.push(`  rejected  ${what}: ${why}`);
   return lines.map(oneLine);

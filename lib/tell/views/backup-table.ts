@@ -84,7 +84,7 @@ export function backupTable(rows: readonly BackupRow[], now: number, columns: nu
       row.verdict,
     ]),
     columns,
-    ['CREATED', 'FLAGS', 'VERIFIED', 'COPY', 'SIZE', ...onlyGuest],
+    ['CREATED', 'FLAGS', 'VERIFIED', 'COPY', 'SIZE', ...onlyGuest, 'AGE'],
   );
 }
 

@@ -162,7 +162,7 @@ export function healthText(rows: readonly StatusRow[]): string {
       });
     return `${verdict}: ${names.join(', ')}`;
   });
-  return [`${rows.length - others.length} of ${counted(rows.length, 'guest')} healthy`, ...kinds].join('; ');
+  return [`${rows.length - others.length} of ${rows.length} guests healthy`, ...kinds].join('; ');
 }
 
 function countsOf(row: Pick<StatusRow, 'failures'>): [failures: number, threshold: number] {

@@ -136,7 +136,7 @@ export function statusScreen(
   const above = nodes.length === 0 ? [] : [...nodeTable(nodes, status.at, columns).split('\n'), ''];
   const below = [...statusTable(withoutReasons(guests), columns).split('\n'), ''];
   const figures = [
-    `${healthy} of ${counted(guests.length, 'guest')} healthy`,
+    `${healthy} of ${guests.length} guests healthy`,
     ...(nodes.length === 0 ? [] : [`${online} of ${counted(nodes.length, 'node')} online`]),
   ];
   const summary = [...(status.lookedAt === 0 ? [] : figures), lastRunText(status)];

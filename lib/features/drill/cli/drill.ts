@@ -35,7 +35,7 @@ export async function runDrill(args: DrillArgs, invocation: Invocation): Promise
   try {
     const guests = chosen(session, args);
     if (args.dryRun) {
-      for (const guest of guests) io.out(await preview(session, guest, { ...args, keepMs }));
+      for (const guest of guests) printOut(io, await preview(session, guest, { ...args, keepMs }));
       return EXIT.unhealthy;
     }
     await cleanUpInterruptedDrills(session);

@@ -2,8 +2,6 @@
 import { drillHistoryText } from '../../../model/copies/drill-text.ts';
 import { standbyText } from '../../../decide/standby/overview.ts';
 import { formatDuration, formatStamp, zoneOf } from '../../../util/units.ts';
-import { guestNoun } from '../../../model/cluster/guest-kind.ts';
-import { capitalize } from '../../../util/text.ts';
 import { groupedFindings } from '../../doctor/tell/doctor.ts';
 import { auditCells, offTexts } from '../../doctor/tell/audit/phrases.ts';
 import { code, list, escapeMarkdown, table } from '../../../tell/formats/markdown.ts';
@@ -22,7 +20,6 @@ export function reportMarkdown(report: Report): string {
   const outages = outageRows(containers, at).slice(0, OUTAGES);
   const lost = auditCells(audit);
   const off = offTexts(audit);
-  const name = capitalize(guestNoun(containers));
   return [
     `# ProxWarden: ${escapeMarkdown(headline(report))}`,
     `As of ${formatStamp(at)} ${zoneOf(at)}${looked ? '' : ', from the stored state, without polling'}.`,
@@ -38,10 +35,10 @@ export function reportMarkdown(report: Report): string {
       ['Node', 'State', 'Power', 'Last seen', 'Detail'],
       nodeCells(nodes, at).map((cells) => cells.map(escapeMarkdown)),
     ),
-    `## ${name}s`,
+    '## Guests',
     table(
       [
-        name,
+        'Guest',
         'State',
         'Location',
         'Latency p50 / p95',
@@ -56,7 +53,7 @@ export function reportMarkdown(report: Report): string {
     outages.length === 0
       ? 'None.'
       : table(
-          [`Since (${zoneOf(at)})`, name, 'Duration', 'Cause', 'Action taken'],
+          [`Since (${zoneOf(at)})`, 'Guest', 'Duration', 'Cause', 'Action taken'],
           outages.map(({ since, container, lasted, cause, done }) => [
             formatStamp(since),
             escapeMarkdown(container),
@@ -88,7 +85,7 @@ export function reportMarkdown(report: Report): string {
     ...consequences.flatMap(({ cluster, rows }) => [
       `## What-if details for ${escapeMarkdown(cluster)} (hypothetical)`,
       table(
-        ['Scenario', `${name}s`, 'Result'],
+        ['Scenario', 'Guests', 'Result'],
         rows.map(({ event, containers: names, text, commands, remedy, back }) => [
           escapeMarkdown(event),
           escapeMarkdown(names.join(', ')),
@@ -113,7 +110,7 @@ export function reportMarkdown(report: Report): string {
       : table(
           [
             `Started (${zoneOf(at)})`,
-            name,
+            'Guest',
             'Operation',
             'Status',
             'Duration',

@@ -1,8 +1,7 @@
 /** The page's table of guests. Pure. */
-import { guestLabel, guestNoun } from '../../../model/cluster/guest-kind.ts';
+import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import { drillHistoryText } from '../../../model/copies/drill-text.ts';
 import { standbyText } from '../../../decide/standby/overview.ts';
-import { capitalize } from '../../../util/text.ts';
 import { locationCell } from '../../../tell/views/status-table.ts';
 import { bars, curve } from './charts.ts';
 import { latencyText, percentText } from './figures.ts';
@@ -20,7 +19,7 @@ export function guestsTable({ at, containers, looked }: Report): Html {
       caption:
         'Problems come first. Each bar is an hour or a day. Latency is the 7-day median and 95th percentile.',
       columns: {
-        [capitalize(guestNoun(containers))]: '',
+        Guest: '',
         State: 'state bare',
         'Last 3 days': 'chart',
         Latency: 'chart',
