@@ -14,7 +14,7 @@ const certificate = (name: string): DoctorFinding => ({
   commands: ['pvecm updatecerts --force'],
 });
 
-test('what wears out is told with its name and what to type; certificates that end together are one thing', () => {
+test('an early warning names its subject and the command, and groups certificates that expire together', () => {
   const findings = [certificate('pve1'), certificate('pve2')];
   assert.deepEqual(earlyWarnings({ guests: {} }, { containers: {} }, { consequences: [], findings }), [
     {

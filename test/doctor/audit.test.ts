@@ -1,4 +1,4 @@
-/** Tests “If this node dies now” for every node: in words, for 4 containers and for 90. */
+/** Tests the text of `audit`, which predicts the failure of each node, for 4 guests and for 90. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { auditOf, staysDown, type NodeAudit } from '../../lib/features/doctor/tell/audit/model.ts';
@@ -13,7 +13,7 @@ async function audit(plant: (patient: Patient) => void): Promise<NodeAudit[]> {
   return auditOf({ ...diagnosis, observation: facts.observation, now: facts.at });
 }
 
-test('what stays down comes first, with the reason and what would help', async () => {
+test('lists guests that stay down first, with the cause and the fix', async () => {
   const found = await audit((p) => {
     crowded(p, 2);
     p.journals.push(restored('other', 0.5));
@@ -40,7 +40,7 @@ These times are until the copy runs; how soon its service answers is untested.`,
   );
 });
 
-test('what waits for a person says what to type, once for all', async () => {
+test('shows one command for all guests that need confirmation', async () => {
   const found = await audit((p) => {
     crowded(p, 9);
     p.files['home.yaml'] = unplugged(p.files['home.yaml'] ?? '');
@@ -82,7 +82,7 @@ Nothing that is protected runs on pve2 and pve3.
   );
 });
 
-test('of many containers it says what goes wrong, and counts the rest', async () => {
+test('with many guests, lists only the problems and counts the rest', async () => {
   const many = Array.from({ length: 90 }, (_, n) => n + 10);
   const found = await audit((p) => {
     crowded(p, 80, many);
@@ -103,7 +103,7 @@ These times are until the copy runs; how soon its service answers is untested.`,
   );
 });
 
-test('with a node down already, that one is to come back before the next one dies', async () => {
+test('advises bringing back an offline node if the next failure would cost the quorum', async () => {
   const found = await audit((p) => {
     p.world = healthyWorld([1, 2, 3]);
     p.files['home.yaml'] = healthyInventory([1, 2, 3]);
@@ -116,7 +116,7 @@ test('with a node down already, that one is to come back before the next one die
   assert.equal(first?.remedy, 'bring pve3 back now: with it the rest keeps the quorum');
 });
 
-test('a container that has moved is nobody else’s, also where a death leaves no quorum', async () => {
+test('does not count a protected guest as unprotected when its location is unknown without quorum', async () => {
   const { diagnosis, facts } = await visit(() => {});
   const unknown = diagnosis.consequences.map((consequence) =>
     consequence.event === 'node-dies'

@@ -4,12 +4,12 @@ import { restored } from '../decide/times/journals.ts';
 import { visit } from './clinic.ts';
 import { yaml } from './plants.ts';
 
-/** Milliseconds from the death of the node to the answer of ct1. */
+/** Predicted milliseconds from the node failure until ct1 responds. */
 async function back(everyMs?: number): Promise<number> {
   const { diagnosis } = await visit((patient) => {
     yaml(patient, 'defaults:', 'defaults:\n  interval: 10s\n  nodeGrace: 20s');
     patient.journals.push(restored('other', 0.5));
-    // A run a minute is enough while all services answer in between.
+    // One run a minute is enough if polls cover the time in between.
     patient.state.recentRuns = [3, 2, 1, 0].map((ago) => Date.UTC(2026, 10, 22, 12) - ago * 60_000);
     if (everyMs !== undefined) patient.state.everyMs = everyMs;
   });
@@ -19,6 +19,6 @@ async function back(everyMs?: number): Promise<number> {
   );
 }
 
-test('a death is noticed as soon as the looks between the runs notice it', async () => {
+test('polls between runs shorten the predicted downtime', async () => {
   assert.equal((await back()) - (await back(10_000)), 150_000);
 });

@@ -19,21 +19,21 @@ async function risksOf(plant?: (patient: Patient) => void) {
   };
 }
 
-test('with a token alone the hold is not verified', async () => {
+test('the boot hold is not verified without a root shell', async () => {
   const { ids, audit, safe } = await risksOf();
   assert.deepEqual([ids, safe], [['boot-hold-unverified'], []]);
   assert.match(audit[0]?.text ?? '', /not verified/);
   assert.deepEqual(audit[0]?.commands, ['proxwarden init --boot-hold --print']);
 });
 
-test('a root shell finds the nodes that lack the hold', async () => {
+test('a root shell finds the nodes that lack the boot hold', async () => {
   const { ids, audit, safe } = await risksOf(withHoldOn('pve1', 'pve3', 'pve4', 'pve5', 'pve6', 'pve7'));
   assert.deepEqual([ids, safe], [['boot-hold-missing'], ['ct1', 'ct3', 'ct4', 'ct5', 'ct6', 'ct7']]);
   assert.match(audit[0]?.text ?? '', /not installed on pve2:/);
   assert.deepEqual(audit[0]?.commands, ['proxwarden init --boot-hold']);
 });
 
-test('with a QDevice the hold does not close the risk', async () => {
+test('with a QDevice the boot hold does not remove the risk', async () => {
   const { ids, audit, safe } = await risksOf((patient) => {
     small(patient, { host: '10.0.0.9' });
     withHoldOn('pve1', 'pve2')(patient);
@@ -41,7 +41,7 @@ test('with a QDevice the hold does not close the risk', async () => {
   assert.deepEqual([ids, safe, audit.length], [['boot-qdevice'], [], 1]);
 });
 
-test('guests that only ProxWarden starts need no hold', async () => {
+test('guests that only ProxWarden starts need no boot hold', async () => {
   const { audit } = await risksOf((patient) =>
     yaml(patient, / {4}vmid: \d+\n/g, '$&    failover: { autostart: proxwarden }\n'),
   );

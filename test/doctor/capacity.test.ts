@@ -1,4 +1,4 @@
-/** Tests that the room which a node's containers take on the others, and their waits for each other, are counted together. */
+/** Tests that predictions add up the memory and the restore times of all guests of a failed node. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { visit, type Patient } from './clinic.ts';
@@ -18,7 +18,7 @@ async function fates(plant: (patient: Patient) => void): Promise<Record<string, 
   );
 }
 
-test('a node that has room for two takes two, whoever begins their failover', async () => {
+test('a node with memory for two guests takes two, in automatic and in manual failovers', async () => {
   const wanted = (outcome: string): Record<string, string> => ({
     ct1: outcome,
     ct4: outcome,
@@ -33,10 +33,10 @@ test('a node that has room for two takes two, whoever begins their failover', as
   assert.deepEqual(await fates(byHand), wanted('by-hand'));
 });
 
-test('where restores have been measured it is known when each is back: they wait for each other', async () => {
+test('predicts downtimes from measured restores, which run one after the other', async () => {
   const found = await fates((p) => {
     crowded(p, 9);
-    // This restore is as slow as one from a NAS in the attic.
+    // A restore from a slow NAS.
     p.journals.push(restored('other', 0.5));
   });
   assert.deepEqual(found, {

@@ -1,4 +1,4 @@
-/** Examines a lab on virtual time, in which everything is in order, with doctor. Tests plant the faults. */
+/** Runs doctor against a healthy lab on virtual time. Tests inject the faults. */
 import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -29,7 +29,7 @@ import { TOKEN, worldOf, WorldFile } from '../scenarios/harness/world.ts';
 
 const DAY_MS = 86_400_000;
 
-/** The parts of the world in which a fault can be planted. */
+/** The parts of the test setup into which a fault can be injected. */
 export interface Patient {
   /** The inventory's files. */
   files: Record<string, string>;
@@ -38,22 +38,22 @@ export interface Patient {
   readonly others: WorldSpec[];
   readonly network: Network;
   readonly state: State;
-  /** Each fence has been seen to take its node down. */
+  /** Whether each fence device has passed a power-off test. */
   tried: boolean;
   readonly drilled: Record<string, DrillHistory>;
-  /** If undefined, the record says that everything is in order. */
+  /** If undefined, the record reports no problems. */
   standbys?: StandbyRecord;
-  /** The journals of earlier failovers and tests. */
+  /** The journals of earlier failovers and test restores. */
   readonly journals: Operation[];
   runner: HostFacts;
   certificate: (endpoint: string) => CertificateFacts | null;
   /** Why TLS to an endpoint fails; null: it works. */
   refuse: (endpoint: string) => string | null;
-  /** The answer when a root shell is greeted. */
+  /** The result of testing the root shell. */
   shell: (node: string) => ShellResult;
   /** By cluster; default: the lab's token. */
   readonly credentials: Map<string, ClusterAccess>;
-  /** Called on the running lab, right before the examination. */
+  /** Called on the running lab, right before doctor runs. */
   readonly meanwhile: ((lab: StagedLab, clock: VirtualClock) => Promise<void> | void)[];
 }
 
@@ -63,7 +63,7 @@ function plug(node: string): string {
   return `http://10.0.0.8/plug/${node}/relay`;
 }
 
-/** Makes a fingerprint from a name. */
+/** Derives a fingerprint from a name. */
 export function print(name: string): string {
   return createHash('sha256')
     .update(name)
@@ -175,21 +175,21 @@ export function healthy(now: number): Patient {
 export interface Visit {
   readonly facts: DoctorFacts;
   readonly diagnosis: Diagnosis;
-  /** The writing calls that doctor made. */
+  /** The write requests that doctor sent. */
   readonly writes: readonly string[];
 }
 
-/** The state after the examination. A test can go on with it, on the same lab. */
+/** The state after doctor has run, with which a test can continue on the same lab. */
 export interface Aftermath {
   readonly lab: StagedLab;
   readonly clock: VirtualClock;
   readonly inventory: Inventory;
   readonly facts: DoctorFacts;
-  /** Looks at everything closely, as a run does. */
+  /** Observes all guests in detail, as a run does. */
   readonly observe: (state: State) => Promise<Observation>;
 }
 
-/** Plants the faults, examines, and tidies up. */
+/** Injects the faults, runs doctor, and cleans up. */
 export async function visit(
   plant: (patient: Patient) => void = () => undefined,
   afterwards?: (aftermath: Aftermath) => Promise<void>,

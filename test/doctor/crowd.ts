@@ -1,10 +1,10 @@
-/** A node whose containers compete for the room on another one. */
+/** A node whose guests compete for the memory of another node. */
 import { WorldFile, worldOf } from '../scenarios/harness/world.ts';
 import { healthyInventory, type Patient } from './clinic.ts';
 
 const THERE = [1, 4, 5, 6];
 
-/** pve1 has these containers, and all of them may go to pve2, which has room for this many. */
+/** Puts the containers `there` on pve1. Their only target is pve2, which has memory for `room` of them. */
 export function crowded(patient: Patient, room: number, there = THERE): void {
   const world = worldOf(
     WorldFile.parse({

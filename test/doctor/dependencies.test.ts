@@ -1,4 +1,4 @@
-/** Tests how dependencies are located, and what `audit` makes of them. The scenarios `depends-*` compare that with what happens. */
+/** Tests how dependencies are located and affect `audit`. The scenarios `depends-*` compare the predictions with the outcome. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { locate } from '../../lib/features/doctor/decide/dependencies/locate.ts';
@@ -11,7 +11,7 @@ function notAutomatic({ diagnosis }: Visit): unknown[] {
     .map(({ container, outcome, cause }) => [container, outcome, cause?.kind]);
 }
 
-test('a MAC address decides, and an unknown, shared or loopback address is not located', () => {
+test('locates a dependency by MAC address first, and never by an unknown, shared or loopback address', () => {
   const first = { addresses: ['10.0.0.60', '127.0.0.1'], macs: ['BC:24:11:00:00:01'] };
   const second = { addresses: ['10.0.0.60', '10.0.0.61'], macs: ['BC:24:11:00:00:02'] };
   const at = (address: string, ...macs: string[]): unknown =>

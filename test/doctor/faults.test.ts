@@ -1,4 +1,4 @@
-/** Plants nothing, then one fault after the other, and then all of them together: doctor has to find each, and must not invent any. */
+/** Injects no fault, each fault alone, and all faults together. Doctor must report exactly those faults. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { BOOT_RISKS } from '../../lib/features/doctor/decide/cluster/boot-hold.ts';
@@ -9,7 +9,7 @@ import { FAULTS } from './faults.ts';
 import { small, withHoldOn } from './plants.ts';
 import { WORLDS } from './worlds.ts';
 
-/** Warnings and failures; notes are no findings in this sense. */
+/** The ids of warnings and failures, without notes. */
 function found({ diagnosis }: Visit): FindingId[] {
   return [...new Set(diagnosis.findings.filter((f) => f.level !== 'note').map((f) => f.id))].toSorted();
 }
@@ -21,7 +21,7 @@ function all({ diagnosis }: Visit): FindingId[] {
     .toSorted();
 }
 
-test('on a clean lab doctor finds nothing, and writes nothing', async () => {
+test('doctor finds nothing and writes nothing in a healthy lab', async () => {
   const { diagnosis, writes, facts } = await visit(
     withHoldOn('pve1', 'pve2', 'pve3', 'pve4', 'pve5', 'pve6', 'pve7'),
   );
@@ -33,7 +33,7 @@ test('on a clean lab doctor finds nothing, and writes nothing', async () => {
   assert.deepEqual(writes, []);
 });
 
-describe('one fault by itself is found, and nothing else', () => {
+describe('doctor reports a single fault, and nothing else', () => {
   for (const [id, plant, ...also] of FAULTS)
     test(id, async () => {
       const seen = await visit(plant);
@@ -48,19 +48,19 @@ describe('one fault by itself is found, and nothing else', () => {
     });
 });
 
-describe('other worlds, and what is only worth a note', () => {
+describe('doctor reports notes, and faults that need a separate setup', () => {
   for (const [id, plant, ...also] of WORLDS)
     test(id, async () => {
       const seen = await visit(plant);
       assert.deepEqual(all(seen), [id, ...also].toSorted(), doctorReport(seen.diagnosis, 120, seen.facts.at));
     });
 
-  test('two nodes and a QDevice are in order', async () => {
+  test('two nodes with a QDevice have no findings', async () => {
     const seen = await visit((patient) => small(patient, { host: '10.0.0.9' }));
     assert.deepEqual(all(seen), [], doctorReport(seen.diagnosis, 120, seen.facts.at));
   });
 
-  test('every finding that there is has a test', () => {
+  test('every finding has a test', () => {
     const tested = new Set<string>([
       ...BOOT_RISKS,
       ...[...FAULTS, ...WORLDS].flatMap(([id, , ...also]) => [id, ...also]),
@@ -72,7 +72,7 @@ describe('other worlds, and what is only worth a note', () => {
   });
 });
 
-test(`all ${FAULTS.length} faults together are found, and nothing else`, async () => {
+test(`doctor reports all ${FAULTS.length} faults together, and nothing else`, async () => {
   const seen = await visit((patient) => {
     for (const [, plant] of FAULTS) plant(patient);
   });

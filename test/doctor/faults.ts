@@ -6,7 +6,7 @@ import { standbyOf } from '../state/standby-parts.ts';
 
 const DAY_MS = 86_400_000;
 
-/** Each fault is on a different object, so that all of them can be there at once. */
+/** Each fault affects a different object, so that all of them can be combined. */
 export const FAULTS: readonly Fault[] = [
   ['state-unusable', (p) => void (p.runner = { ...p.runner, stateProblem: 'EACCES' })],
   ['state-unsafe', (p) => fs(p, { kind: 'refused', type: 'cifs', why: 'it makes no links' })],

@@ -1,4 +1,4 @@
-/** Tests doctor's and audit's sentences about what would happen, where the plain answer would be wrong. */
+/** Tests the text of the predictions of `doctor` and `audit` in special cases. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { diagnose } from '../../lib/features/doctor/decide/diagnose.ts';
@@ -13,7 +13,7 @@ function rowOf(rows: readonly PredictionRow[], event: string, name: string): str
   return rows.find((row) => row.event === event && row.containers.includes(name))?.text;
 }
 
-test('a standby that is ready is started, and no backup is restored', async () => {
+test('predicts that a ready standby is started instead of a restore', async () => {
   let rows: PredictionRow[] = [];
   await visit(
     (p) => entry(p, 'ct1', 'standby: { node: pve2 }'),
@@ -42,7 +42,7 @@ test('a standby that is ready is started, and no backup is restored', async () =
   );
 });
 
-test('what somebody has stopped stays off when its node dies, and comes back nowhere', async () => {
+test('predicts that a manually stopped guest stays stopped when its node fails', async () => {
   const { diagnosis, facts } = await visit((p) => {
     p.meanwhile.push(async (lab, clock) => {
       await lab.admin('POST', '/nodes/pve1/lxc/101/status/stop', []);
@@ -65,7 +65,7 @@ test('what somebody has stopped stays off when its node dies, and comes back now
   assert.match(auditMarkdown(audit), /^ct1 is off, and stays off when pve1 dies: stopped by /m);
 });
 
-test('where only the API can be asked, a node that is cut off counts as dead once that is silent', async () => {
+test('with API checks only, an isolated node counts as failed once its API stops responding', async () => {
   const { diagnosis, facts } = await visit((p) => yaml(p, "http: 'http://10.0.0.101/'", 'runs: true'));
   const rows = predictionRows(diagnosis.consequences, facts.at);
   const then = 'after that the same as if it had died: it is really powered off before the copy starts';

@@ -1,4 +1,4 @@
-/** Faults of guests, their backups and copies that can't be there together with the others. */
+/** Faults of guests, their backups and their copies that cannot be combined with the other faults. */
 import { formatLineage, PROXWARDEN_TAG } from '../../lib/model/copies/lineage.ts';
 import { DRILL_POOL } from '../../lib/model/cluster/roles.ts';
 import { restored } from '../decide/times/journals.ts';
@@ -68,7 +68,7 @@ export const GUESTS: readonly Fault[] = [
     'fence-not-armed',
     (p) =>
       yaml(p, /( {2}pve1:\n {4}fence:\n) {6}- http:\n.*\n.*\n/, '$1      - ha-watchdog\n      - manual\n'),
-    // On 9.x the watchdog has not been measured, so it is not read either.
+    // The watchdog has not been measured on 9.x, so its status is not read either.
     'fence-silent',
   ],
   ['fence-manual', (p) => void (p.files['home.yaml'] = unplugged(p.files['home.yaml'] ?? '', 'pve6'))],

@@ -5,9 +5,9 @@ import { entry } from './plants.ts';
 
 const MINUTE = 60_000;
 
-test('a home that has just come back takes its own if the other node dies, and is offered where only a service does', async () => {
+test('a home node that just recovered is an automatic target after a node failure, and a manual one after a service failure', async () => {
   const at = Date.UTC(2026, 10, 22, 12) - MINUTE;
-  // ct1 is on pve1, and may go to pve2 alone.
+  // ct1 is on pve1, and its only target is pve2.
   const { diagnosis } = await visit((patient) => {
     entry(patient, 'ct1', 'home: pve2');
     patient.state.returned = { 'home/pve2': { at, outageAt: at } };

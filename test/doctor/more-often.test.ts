@@ -1,4 +1,4 @@
-/** Tests the advice to lose less data: a backup job that runs more often, and keeps at least as much as before. */
+/** Tests the advice that reduces data loss: a backup job that runs more often and keeps at least as much as before. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { retainingRules } from '../../lib/decide/backups/prune.ts';
@@ -34,7 +34,7 @@ function kept(
   );
 }
 
-test('no day, and no week, that a job covers today is lost when it runs more often', () => {
+test('the suggested retention keeps every day and week that the job covers today', () => {
   const few = fc.integer({ min: 0, max: 9 });
   const policy = fc.record({
     last: few,
@@ -69,7 +69,7 @@ test('no day, and no week, that a job covers today is lost when it runs more oft
       const span = runs.length === 1 ? 7 * DAY_MS : runs.length > 7 ? HOUR_MS * hours : DAY_MS;
       for (const { at, all } of old) {
         const here = now.find((one) => one.at === at)?.all;
-        assert(here !== undefined, `the run of ${at} is no longer one`);
+        assert(here !== undefined, `the run of ${at} is missing from the new schedule`);
         const fine = all.slice(0, keep.last + keep.hourly);
         for (const one of all) {
           const most = span < DAY_MS && !fine.includes(one) ? DAY_MS : span;
@@ -86,7 +86,7 @@ test('no day, and no week, that a job covers today is lost when it runs more oft
   );
 });
 
-test('a nightly job that keeps a week goes on doing so', () => {
+test('a nightly job that keeps one week of backups still does so when it runs hourly', () => {
   const nightly = runsOfWeek('21:00') ?? [];
   const weekly = runsOfWeek('sat 03:00') ?? [];
   assert.deepEqual(retentionFor({ ...NONE, last: 7 }, nightly, HOUR_MS), { ...NONE, hourly: 24, daily: 7 });
@@ -97,7 +97,7 @@ test('a nightly job that keeps a week goes on doing so', () => {
   });
 });
 
-test('the log of a job says of each guest what became of it, how long that took and how large it is', () => {
+test('parses the mode, duration and size of each backup from the job log', () => {
   const log = `INFO: starting new backup job: vzdump --all 1 --storage nas --mode snapshot
 INFO: Starting Backup of VM 103 (lxc)
 INFO: status = running
@@ -123,10 +123,10 @@ async function steps(plant: (patient: Patient) => void): Promise<DoctorFinding[]
   return diagnosis.findings.filter(({ id }) => id === 'backup-more-often');
 }
 
-/** Copies that tests would make, and that the job would back up every hour. */
+/** Test restores, which the job would otherwise back up every hour. */
 const EXCLUDE = '--exclude 999000101,999000102,999000103,999000104,999000105,999000106,999000107';
 
-test('one command makes a job run more often, with what that costs', async () => {
+test('suggests one command that runs the job more often, and states the cost', async () => {
   const [step, ...more] = await steps((p) => saved(p));
   assert.deepEqual(more, []);
   assert.deepEqual(step?.commands, [
@@ -142,7 +142,7 @@ test('one command makes a job run more often, with what that costs', async () =>
   );
 });
 
-test('a backup server keeps what differs, and its own prune jobs are asked for first', async () => {
+test('for a backup server, mentions deduplication and advises checking its prune jobs first', async () => {
   const [step] = await steps((p) => saved(p, { server: true }));
   const advice =
     'back up every hour: a backup server stores only what has changed, so that costs little (at most 4 s of work each time). First look at the server’s own prune jobs, which can’t be seen from here: they, too, have to keep 24 by the hour (keep-hourly)';
@@ -158,11 +158,11 @@ test('a backup server keeps what differs, and its own prune jobs are asked for f
   assert.deepEqual(alone.commands, []);
 });
 
-test('a service that is stopped for its backup is not stopped more often', async () => {
+test('does not suggest more frequent backups in stop mode', async () => {
   assert.deepEqual(await steps((p) => saved(p, { mode: 'stop' })), []);
 });
 
-test('what a job does not remove, or another one would, stays as it is', async () => {
+test('suggests no change if the job does not prune, or if another job prunes the same backups', async () => {
   for (const jobs of [
     [{ id: 'nightly', storage: 'nas', schedule: '21:00' }],
     [

@@ -1,4 +1,4 @@
-/** Plants single faults, and builds the worlds that they need. */
+/** Injects single faults, and builds the setups that they need. */
 import { formatLineage, PROXWARDEN_TAG } from '../../lib/model/copies/lineage.ts';
 import assert from 'node:assert/strict';
 import type { FindingId } from '../../lib/features/doctor/decide/facts.ts';
@@ -9,7 +9,7 @@ import { fenceFingerprint } from '../../lib/decide/nodes/verified-fences.ts';
 import type { Trap } from '../scenarios/harness/staged-lab.ts';
 import { healthyInventory, healthyWorld, print, type Patient } from './clinic.ts';
 
-/** The expected finding, the function that plants its fault, and other findings that come with it. */
+/** The expected finding, the function that injects its fault, and other findings that come with it. */
 export type Fault = readonly [FindingId, (patient: Patient) => void, ...alsoFound: FindingId[]];
 
 export function yaml(patient: Patient, from: string | RegExp, to: string): void {
@@ -19,7 +19,7 @@ export function yaml(patient: Patient, from: string | RegExp, to: string): void 
   patient.files['home.yaml'] = after;
 }
 
-/** Sets the file system of the state folder. */
+/** Sets the file system of the state directory. */
 export function fs(patient: Patient, stateFs: Patient['runner']['stateFs']): void {
   patient.runner = { ...patient.runner, stateFs };
 }
@@ -36,7 +36,7 @@ export function container(patient: Patient, vmid: number, change: Partial<Contai
   };
 }
 
-/** ct4 has a vmid so large that no others derive from it, so its copies only have the vmids of a list. */
+/** Gives ct4 a VMID too large to derive others from, so that its copies can only use the listed VMIDs. */
 export function listAlone(patient: Patient, vmids: string): void {
   const vmid = 1_500_104;
   container(patient, 104, { vmid });
@@ -46,7 +46,7 @@ export function listAlone(patient: Patient, vmids: string): void {
   patient.world = { ...patient.world, ...(backups === undefined ? {} : { backups }) };
 }
 
-/** The nightly job leaves out a container, which has a job of its own. */
+/** Excludes a container from the nightly job, and gives it a separate job unless `own` is null. */
 export function jobOf(
   patient: Patient,
   vmid: number,
@@ -96,13 +96,13 @@ export function extra(patient: Patient, name: string, text: string): void {
   patient.files['home.yaml'] = `${patient.files['home.yaml'] ?? ''}  ${name}:\n    ${text}\n`;
 }
 
-/** Replaces plugs by a person's word: for one node, or for all. */
+/** Replaces plugs with manual fencing, for one node or for all. */
 export function unplugged(text: string, which = 'pve\\d'): string {
   const plug = new RegExp(`( {2}${which}:\\n {4}fence:\\n) {6}- http:\\n.*\\n.*\\n`, 'g');
   return text.replaceAll(plug, '$1      - manual\n');
 }
 
-/** The node's plug has been seen to take it down. */
+/** Records that the node's plug has passed a power-off test. */
 export function tried(patient: Patient, name: string): void {
   const url = `http://10.0.0.8/plug/${name}/relay`;
   const key = fenceFingerprint({
@@ -114,7 +114,7 @@ export function tried(patient: Patient, name: string): void {
   patient.state.takesDown[`home/${name}`] = { [key]: 1 };
 }
 
-/** Each guest has been backed up once, so that there is a log. `mode`: the result for ct1. */
+/** Backs up each guest once, so that there is a log. `mode` is the backup mode of ct1. */
 export function saved(
   patient: Patient,
   { mode = 'snapshot', server = false }: { readonly mode?: string; readonly server?: boolean } = {},
@@ -145,7 +145,7 @@ export function storage(p: Patient, id: string, change: Partial<StorageSpec>): P
   return { ...p.world, storages: p.world.storages.map((s) => (s.id === id ? { ...s, ...change } : s)) };
 }
 
-/** Two nodes, and perhaps a QDevice. */
+/** Two nodes, optionally with a QDevice. */
 export function small(patient: Patient, qdevice?: Patient['world']['qdevice']): void {
   patient.world = { ...healthyWorld([1, 2]), ...(qdevice === undefined ? {} : { qdevice }) };
   patient.files['home.yaml'] = healthyInventory([1, 2]);

@@ -5,7 +5,7 @@ import { unplugged, yaml } from './plants.ts';
 import { healthyInventory, healthyWorld, visit } from './clinic.ts';
 import { crowded } from './crowd.ts';
 
-/** Three nodes; pve1's fence is a person, pve2 has none, CT 103 has an old backup. */
+/** Three nodes; pve1 is fenced manually, pve2 has no fence device, CT 103 has an old backup. */
 async function example() {
   return visit((p) => {
     p.world = healthyWorld([1, 2, 3]);
@@ -19,7 +19,7 @@ async function example() {
   });
 }
 
-test('at 80 columns: findings first, nothing wider, and the table with what to type at the end', async () => {
+test('the report fits 80 columns, starts with the findings, and ends with predictions and commands', async () => {
   const { diagnosis, facts } = await example();
   const text = doctorReport(diagnosis, 80, facts.at);
   for (const line of text.split('\n'))
@@ -65,7 +65,7 @@ How long a restore takes here is not known: \`proxwarden drill NAME\` measures i
   );
 });
 
-test('fifteen containers that fare alike are one group, and one command', async () => {
+test('fifteen guests with the same prediction share one row and one command', async () => {
   const { diagnosis, facts } = await visit((p) => {
     crowded(
       p,
@@ -78,11 +78,11 @@ test('fifteen containers that fare alike are one group, and one command', async 
   assert.ok(text.split('\n').length < 80, text);
   assert.match(text, /\n {6}ct10, ct11, ct12, ct13, ct14 and 10 more: it is watched/);
   assert.match(text, / \$ proxwarden failover ct10 ct11 .* ct24\n/);
-  // The other containers run when one service dies.
+  // The other guests keep running when one service fails.
   assert.match(text, /\na service dies(?:.*\n)+? +\$ proxwarden failover NAME\n/);
 });
 
-test('for programs: findings with ids and commands, and what would happen', async () => {
+test('the JSON report has findings and predictions', async () => {
   const { diagnosis, facts } = await example();
   const json: unknown = JSON.parse(JSON.stringify(doctorJson(diagnosis, facts.at)));
   assert.ok(typeof json === 'object' && json !== null && 'findings' in json && 'consequences' in json);

@@ -4,7 +4,7 @@ import { heldAt } from '../../lib/model/cluster/privileges.ts';
 import { mappingPath } from '../../lib/model/cluster/resource-mappings.ts';
 import { visit, type Patient } from './clinic.ts';
 
-/** Recorded answers: 14-misc-client-facts, "scoped ACLs: permissions". */
+/** Recorded responses: 14-misc-client-facts, "scoped ACLs: permissions". */
 const SCOPED = {
   '/': { 'Sys.Audit': true },
   '/vms': { 'VM.Audit': true, 'VM.Backup': true },
@@ -14,7 +14,7 @@ const SCOPED = {
   '/sdn/zones/localnetwork': { 'SDN.Use': true },
 };
 
-test('what is held at a path is what is listed there, or handed down from the nearest path above', () => {
+test('a path has the privileges listed for it, or inherits those of the nearest parent', () => {
   const held = (privileges: Parameters<typeof heldAt>[0], path: string): string[] => [
     ...heldAt(privileges, path),
   ];
@@ -23,13 +23,13 @@ test('what is held at a path is what is listed there, or handed down from the ne
   assert.deepEqual(held(SCOPED, '/storage/other'), ['Sys.Audit']);
   assert.deepEqual(held(SCOPED, '/sdn/zones/localnetwork/vmbr0'), ['SDN.Use']);
   assert.deepEqual(held(SCOPED, '/nodes/pve1'), ['Sys.Audit']);
-  // Without propagation a privilege holds there and nowhere below.
+  // Without propagation, a privilege applies only to its own path.
   const narrow = { '/': { 'Sys.Audit': true, 'Sys.Console': false } };
   assert.deepEqual(held(narrow, '/'), ['Sys.Audit', 'Sys.Console']);
   assert.deepEqual(held(narrow, '/x'), ['Sys.Audit']);
   // A standard path that isn't listed has been emptied (NoAccess).
   assert.deepEqual(held({ '/': { 'VM.Audit': true } }, '/vms/101'), []);
-  // A member of a pool is listed by itself, but a copy's vmid is in no pool.
+  // A pool member is listed individually, but a copy's VMID is in no pool.
   const pooled = { '/vms/101': { 'VM.Audit': true } };
   assert.deepEqual([held(pooled, '/vms/101'), held(pooled, '/vms/1000101')], [['VM.Audit'], []]);
 });
@@ -56,7 +56,7 @@ const FULL = {
   '/sdn/zones/localnetwork': ['SDN.Use'],
 };
 
-test('what is missing, and the one command that gives it; nothing else', async () => {
+test('reports exactly the missing privileges, with the command that grants them', async () => {
   assert.deepEqual(await missing(() => FULL), []);
   const { '/storage/nas': _, ...noNas } = FULL;
   assert.deepEqual(await missing(() => noNas), [
@@ -90,13 +90,13 @@ function withAgent(patient: Patient): typeof FULL {
   return FULL;
 }
 
-test('who asks guest agents needs the right to, and nobody else does', async () => {
+test('an agent check requires the guest agent privilege', async () => {
   assert.deepEqual(await missing(withAgent), [
     ['it lacks VM.GuestAgent.Audit on /vms, needed to ask its guest agent', ['proxwarden init --rights']],
   ]);
 });
 
-test('on 8.x that right is one to do anything in a virtual machine, so a person gives it, and no excess is seen in it', async () => {
+test('on 8.x an agent check requires VM.Monitor, which is granted manually and is not reported as excess', async () => {
   const onEight = (patient: Patient, more: readonly string[]): void => {
     const privileges = { ...withAgent(patient), '/vms': [...ALL, ...more] };
     const tokens = patient.world.tokens.map((token) => ({ ...token, privileges }));
@@ -115,7 +115,7 @@ test('on 8.x that right is one to do anything in a virtual machine, so a person 
   assert.deepEqual(await rightsIn(['VM.Monitor']), []);
 });
 
-test('what Proxmox asks of whoever restores a mapped device is known before it is needed', () => {
+test('derives the ACL path that the restore of a mapped device requires', () => {
   const path = (key: string, value: string): string | null => mappingPath({ key, path: value });
   assert.deepEqual(
     [
@@ -141,7 +141,7 @@ test('what Proxmox asks of whoever restores a mapped device is known before it i
   );
 });
 
-test('whoever fails over a virtual machine needs the rights to what its node alone has', async () => {
+test('a VM with node-local devices requires additional privileges', async () => {
   const config = { ide2: 'local:iso/haos.iso,media=cdrom', usb0: 'mapping=zigbee' };
   const hub = `  hub:
     vmid: 291

@@ -4,7 +4,7 @@ import { longestScheduleGap } from '../../lib/features/doctor/decide/backups/sch
 
 const HOUR = 3_600_000;
 
-test('the longest time between two runs of a calendar event', () => {
+test('computes the longest time between two runs of a calendar event', () => {
   const cases: readonly (readonly [string, number | null])[] = [
     ['21:00', 24],
     ['daily', 24],

@@ -43,7 +43,7 @@ test('one directory under two server names is recognized by its backups', async 
   assert.equal((await found([NFS, { ...NFS, server: '10.0.0.9', path: '/mnt/pve/other' }])).length, 2);
 });
 
-test('separate directories, separate namespaces and different vmids are in order', async () => {
+test('accepts separate directories, separate namespaces and different VMIDs', async () => {
   assert.deepEqual(await found([NFS, { ...NFS, export: 'others' }]), []);
   assert.deepEqual(
     await found([

@@ -1,4 +1,4 @@
-/** Tests doctor's findings about a container's standby, beyond the faults that are planted one by one. */
+/** Tests findings about standbys that the single faults do not cover. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { visit } from './clinic.ts';
@@ -13,11 +13,11 @@ const old = async (node: string): Promise<boolean> => {
   return diagnosis.findings.some(({ id, name }) => id === 'standby-old' && name === 'ct1');
 };
 
-test('a container that runs where its standby would be has none, and nothing is wrong with that', async () => {
+test('a guest that runs on its standby node needs no standby', async () => {
   assert.deepEqual([await old('pve2'), await old('pve1')], [true, false]);
 });
 
-/** The commands with which doctor changes the guests that the nightly job leaves out. */
+/** The commands that doctor suggests to change the exclusions of the nightly job. */
 const jobLines = async (excluded?: number): Promise<readonly string[]> => {
   const { diagnosis } = await visit((p) => {
     takenOver(p);
@@ -26,20 +26,20 @@ const jobLines = async (excluded?: number): Promise<readonly string[]> => {
   return diagnosis.findings.flatMap(({ commands }) => commands.filter((line) => line.includes('--exclude')));
 };
 
-/** The copies that tests would make. */
+/** The VMIDs of test restores. */
 const TESTS = '999000101,999000102,999000103,999000104,999000105,999000106,999000107';
 
-test('a standby that has taken over is never left out of the backup jobs', async () => {
+test('a standby that has taken over is never excluded from the backup jobs', async () => {
   assert.deepEqual(await jobLines(), [`pvesh set /cluster/backup/nightly --exclude 999200101,${TESTS}`]);
 });
 
-test('one that was left out while it waited is not named again once it has taken over', async () => {
+test('a standby that was excluded is dropped from the exclusions once it has taken over', async () => {
   assert.deepEqual(await jobLines(999_100_101), [
     `pvesh set /cluster/backup/nightly --exclude 999200101,${TESTS}`,
   ]);
 });
 
-test('one that has taken over is protected, and nobody that goes down with its node by the way', async () => {
+test('a standby that has taken over is not reported as an unprotected guest', async () => {
   const { diagnosis } = await visit(takenOver);
   assert.deepEqual(
     diagnosis.findings.filter(({ id }) => id === 'bystanders').map(({ text }) => text),

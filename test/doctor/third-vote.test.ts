@@ -1,4 +1,4 @@
-/** Tests that two nodes get advice for a third vote, with commands that fit them, and that other clusters get none. */
+/** Tests that only two-node clusters are advised to add a QDevice, with commands that fit them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { qdeviceRecipe } from '../../lib/features/doctor/decide/cluster/qdevice.ts';
@@ -15,7 +15,7 @@ function setupOf(runner: { addresses?: string[]; macs?: string[] }): string | un
   return commands.at(-1)?.split('#')[0]?.trim();
 }
 
-test('doctor says it before all else, with this machine as the third vote', async () => {
+test('the first finding advises a QDevice on the ProxWarden host', async () => {
   const { diagnosis } = await visit(small);
   const [first] = diagnosis.findings;
   assert.equal(first?.id, 'quorum-fragile');
@@ -32,7 +32,7 @@ test('doctor says it before all else, with this machine as the third vote', asyn
   assert.ok(first.troubles.some((trouble) => trouble.startsWith('“Host key verification failed”')));
 });
 
-test('the address is one that the nodes reach; a machine that goes down with a node is no third vote', () => {
+test('suggests an address that the nodes can reach, and no host that fails with a node', () => {
   assert.equal(setupOf({ addresses: ['172.17.0.1', '10.0.0.5'] }), 'pvecm qdevice setup 10.0.0.5');
   for (const runner of [
     { addresses: ['10.0.0.12'] },
@@ -41,7 +41,7 @@ test('the address is one that the nodes reach; a machine that goes down with a n
     assert.equal(setupOf(runner), 'pvecm qdevice setup ITS-ADDRESS');
 });
 
-test('of three nodes, one of which is down, that one is to come back', async () => {
+test('with one of three nodes offline, advises bringing that node back', async () => {
   const { diagnosis } = await visit((patient) => {
     small(patient);
     const [first] = patient.world.nodes;

@@ -1,6 +1,6 @@
 /**
- * Tests doctor's predictions: a node is really killed or cut off, or a service really broken in the lab, and the decision on
- * the real observation is compared with the prediction.
+ * Tests doctor's predictions: a node is killed or isolated, or a service is broken in the lab, and the resulting decision
+ * is compared with the prediction.
  */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
@@ -19,14 +19,14 @@ function nodes(p: Patient, which: readonly number[]): void {
 const SETUPS: readonly (readonly [string, (patient: Patient) => void])[] = [
   ['three nodes with plugs', (p) => nodes(p, [1, 2, 3])],
   [
-    'three nodes without',
+    'three nodes without plugs',
     (p) => {
       nodes(p, [1, 2, 3]);
       p.files['home.yaml'] = unplugged(p.files['home.yaml'] ?? '');
     },
   ],
   [
-    'three nodes, the cluster’s word accepted',
+    'three nodes, proof: offline-accepted',
     (p) => {
       nodes(p, [1, 2, 3]);
       p.files['home.yaml'] = unplugged(p.files['home.yaml'] ?? '');
@@ -56,7 +56,7 @@ const SETUPS: readonly (readonly [string, (patient: Patient) => void])[] = [
     },
   ],
   [
-    'an old backup, no automatism',
+    'an old backup, no automatic failover',
     (p) => {
       nodes(p, [1, 2, 3]);
       yaml(p, 'auto: true', 'auto: false');
@@ -64,7 +64,7 @@ const SETUPS: readonly (readonly [string, (patient: Patient) => void])[] = [
     },
   ],
   [
-    'canaries on the node that dies',
+    'canaries on the node that fails',
     (p) => {
       nodes(p, [1, 2, 3]);
       yaml(p, /canaries:.*/, 'canaries: [tcp:10.0.0.101:80, tcp:10.0.0.1:53]');
@@ -74,12 +74,12 @@ const SETUPS: readonly (readonly [string, (patient: Patient) => void])[] = [
 
 const EVENTS: readonly (readonly [FailureScenario, (aftermath: Aftermath) => void])[] = [
   ['node-dies', ({ lab }) => lab.kill('pve1')],
-  // The runner doesn't reach a node that is cut off here, so it looks dead.
+  // The ProxWarden host cannot reach an isolated node here, so the node appears to have failed.
   ['node-dies', ({ lab }) => lab.cut('pve1')],
   ['service-dies', ({ lab }) => lab.breakService('ct1')],
 ];
 
-/** The parts of a decision that don't change with the time. Ages and their wordings are left out. */
+/** The parts of a decision that do not depend on the time. */
 function essence({ kind, verdict, gates, action }: Decision): unknown {
   return {
     kind,
@@ -89,7 +89,7 @@ function essence({ kind, verdict, gates, action }: Decision): unknown {
   };
 }
 
-describe('what doctor foretells comes true', () => {
+describe('doctor’s predictions match the real decisions', () => {
   for (const [number, [name, plant]] of SETUPS.entries())
     // For the rarer setups the other events show nothing new.
     for (const [index, [event, fate]] of EVENTS.slice(0, number < 2 ? EVENTS.length : 1).entries())
@@ -118,7 +118,7 @@ describe('what doctor foretells comes true', () => {
         assert.deepEqual(essence(foretold.decision), essence(real));
       });
 
-  test('a fence that was used an hour ago, before any run, says nothing of a node that dies now', async () => {
+  test('a fence from an hour ago, before any run, does not affect the prediction', async () => {
     const { diagnosis } = await visit((p) => {
       nodes(p, [1, 2, 3]);
       p.state.fenced['home/pve3'] = { at: Date.UTC(2026, 10, 22, 11), othersOnline: ['pve1', 'pve2'] };

@@ -1,4 +1,4 @@
-/** Tests doctor's words for a virtual machine where containers have other ones. */
+/** Tests what doctor reports for a VM where it differs from a container. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { auditOf } from '../../lib/features/doctor/tell/audit/model.ts';
@@ -26,7 +26,7 @@ function asVm(patient: Patient): void {
   entry(patient, 'ct3', 'failover: { restoreStorage: disks }');
 }
 
-test('its copy may go where only disks of virtual machines do, and nothing calls it a container', async () => {
+test('a VM may be restored to a storage for disk images only, and is not called a container', async () => {
   const { diagnosis, facts } = await visit(asVm);
   const own = diagnosis.findings.filter(({ name }) => name === 'ct3');
   assert.deepEqual(own, []);
@@ -35,7 +35,7 @@ test('its copy may go where only disks of virtual machines do, and nothing calls
   assert.match(text, /^WHEN +GUEST +THEN$/m);
 });
 
-test('Proxmox’s own HA manager runs it', async () => {
+test('reports a VM that Proxmox HA manages', async () => {
   const { diagnosis, facts } = await visit((patient) => {
     asVm(patient);
     patient.meanwhile.push(async (lab) => {
@@ -45,7 +45,7 @@ test('Proxmox’s own HA manager runs it', async () => {
   assert.match(doctorReport(diagnosis, 120, facts.at), /^FAIL {2}ha-managed: VM ct3 in home$/m);
 });
 
-test('an audit knows what it is also where its node’s death would leave no quorum', async () => {
+test('the audit knows the guest type even if the node failure would cost the quorum', async () => {
   const { diagnosis, facts } = await visit(asVm);
   // Such a decision doesn't know where the copy is.
   const consequences = diagnosis.consequences.map((consequence) =>
@@ -62,7 +62,7 @@ test('an audit knows what it is also where its node’s death would leave no quo
   );
 });
 
-test('alone it has a line as a virtual machine', async () => {
+test('a single VM is listed as a VM', async () => {
   const { diagnosis, facts } = await visit(asVm);
   const lines = diagnosis.lines.filter(({ kind, name }) => kind !== 'container' || name === 'ct3');
   assert.match(doctorReport({ ...diagnosis, lines }, 120, facts.at), /^ {2}ok +VM +ct3 +VM 103 on pve3/m);

@@ -19,12 +19,12 @@ import {
 } from './plants.ts';
 import { twins } from './twins.ts';
 
-/** Times of four runs, so many seconds apart. */
+/** Times of four runs, `seconds` apart. */
 function runs(seconds: number): number[] {
   return [3, 2, 1, 0].map((ago) => Date.UTC(2026, 10, 22, 12) - ago * seconds * 1000);
 }
 
-/** Faults that can't be there together with the others: another size of cluster, another access, or mere notes. */
+/** Notes, and faults that cannot be combined with the others because they need another cluster size or access. */
 export const WORLDS: readonly Fault[] = [
   ['backup-more-often', (p) => saved(p)],
   ['only-runs', (p) => yaml(p, "http: 'http://10.0.0.104/'", 'runs: true')],
@@ -35,7 +35,7 @@ export const WORLDS: readonly Fault[] = [
     'runner-alone',
     (p) => {
       fs(p, { kind: 'cluster', type: 'pmxcfs' });
-      // The runner is a node itself, which is then in order.
+      // The ProxWarden host is a node, which is correct in this setup.
       p.runner = { ...p.runner, addresses: ['10.0.0.15'] };
       p.state.runners = { pve5: Date.UTC(2026, 10, 22, 12), pve6: Date.UTC(2026, 10, 22, 11, 50) };
     },
@@ -58,7 +58,7 @@ export const WORLDS: readonly Fault[] = [
   [
     'storage-missing',
     (p) =>
-      // The cluster's list says `available` for minutes after a node has lost the storage.
+      // The cluster reports `available` for minutes after a node has lost the storage.
       trap(p, /GET .nodes.pve2.storage.nas.content/, () => reply(null, 500, "storage 'nas' is not online")),
   ],
   ['canaries-none', (p) => yaml(p, /canaries:.*/, 'canaries: []')],
@@ -256,7 +256,7 @@ export const WORLDS: readonly Fault[] = [
     'node-offline',
     (p) => {
       dead(p, 'pve6');
-      // Earlier runs have seen these MACs. Without them its backups can't be told from another container's.
+      // Earlier runs have seen these MACs. Without them, its backups cannot be distinguished from another guest's.
       const macs = ['BC:24:11:00:00:6A'];
       const identity = {
         cluster: 'home',
