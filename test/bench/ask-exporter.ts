@@ -1,5 +1,5 @@
 /**
- * Asks a blackbox exporter for the same targets over keep-alive connections: `node ask-exporter.js URL CONCURRENCY`, with the
+ * Has a blackbox exporter probe the same targets over keep-alive connections: `node ask-exporter.js URL CONCURRENCY`, with the
  * targets on stdin.
  */
 import { text } from 'node:stream/consumers';

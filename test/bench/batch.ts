@@ -1,6 +1,6 @@
 /**
- * Measures how long it takes to restore all containers of a dead node, against the best time that the limits allow. It runs on
- * the virtual clock, so the commands' own processor time does not count.
+ * Measures how long it takes to restore all containers of a failed node, against the best time that the limits allow. It runs on
+ * the virtual clock, so ProxWarden's CPU time does not count.
  */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
@@ -18,11 +18,11 @@ const STORAGES = ['nas', 'pbs'];
 const PER_NODE = 2;
 const PER_STORAGE = 3;
 const THROUGHPUT_MIB = 50;
-/** The start of a container on a node that is busy with restores. */
+/** The start time of a container on a node that is busy with restores. */
 const START_SECONDS = 20;
 /** The limits that `init` writes. */
 const INIT_LIMITS = 'failoversPerRun: 3, failoversPerHour: 6';
-/** Limits that hold nobody up. */
+/** Limits that delay no failover. */
 const NO_LIMITS = 'failoversPerRun: 100, failoversPerHour: 100';
 
 interface One {
@@ -123,7 +123,7 @@ const Tasks = z.object({
 });
 
 /**
- * Returns the seconds from the first decision to the end of the last restore, and until all containers answer. Throws unless
+ * Returns the seconds from the first decision to the end of the last restore, and until all containers respond. Throws unless
  * each is restored once.
  */
 async function makespanOf(
@@ -135,7 +135,7 @@ async function makespanOf(
     hex: (bytes) => randomBytes(bytes).toString('hex'),
   });
   stage.program = plain;
-  // The scenarios already check the rules.
+  // The scenarios already check the invariants.
   stage.lab.rules = null;
   try {
     for (const step of ['cron', 'wait 20s', 'kill pve1', 'cron 3']) await carryOut(stage, step);
@@ -168,18 +168,18 @@ async function makespanOf(
 export const batch: Bench = async ({ quick }) => {
   const count = quick ? 10 : 100;
   const cases = [
-    ['all of 60 s', containersOf(count, () => 60)],
-    // Sizes are spread evenly over their order of magnitude. There are fewer of them, since each costs a second of processor
+    ['60 s each', containersOf(count, () => 60)],
+    // Sizes are spread evenly over their order of magnitude. There are fewer of them, since each costs a second of CPU
     // time.
-    ['of 20 to 200 s', containersOf(quick ? 10 : 40, (random) => 20 * 10 ** random())],
+    ['20 to 200 s each', containersOf(quick ? 10 : 40, (random) => 20 * 10 ** random())],
   ] as const;
   const measures: Measure[] = [];
   for (const [what, containers] of cases) {
     const bound = boundOf(containers);
     const { restored: seconds } = await makespanOf(containers);
     measures.push({
-      what: `a node with ${containers.length} containers dies: all restored, ${what}`,
-      against: `lower bound by the limits: ${ms(bound * 1000)}`,
+      what: `node failure: time to restore ${containers.length} containers (${what})`,
+      against: `best possible within the concurrency limits: ${ms(bound * 1000)}`,
       ours: ms(seconds * 1000),
       value: seconds / bound,
       goal: 1.1,
@@ -190,8 +190,8 @@ export const batch: Bench = async ({ quick }) => {
   const bound = boundOf(slow) + START_SECONDS;
   const { answers } = await makespanOf(slow, { limits: INIT_LIMITS, startSeconds: START_SECONDS });
   measures.push({
-    what: `a node with ${slow.length} containers dies that take ${START_SECONDS} s to start: all answer`,
-    against: `lower bound: ${ms(bound * 1000)}`,
+    what: `node failure: time until ${slow.length} containers respond (60 s to restore and ${START_SECONDS} s to start each)`,
+    against: `best possible within the concurrency limits: ${ms(bound * 1000)}`,
     ours: ms(answers * 1000),
     value: answers / bound,
     goal: 1.3,

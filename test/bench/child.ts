@@ -64,7 +64,7 @@ function textOf(stream: NodeJS.ReadableStream): () => string {
 }
 
 /**
- * Runs several things in turn, so that all meet the same conditions, after one round that doesn't count. Returns the results of
+ * Interleaves several runs, so that all meet the same conditions, after one warm-up round. Returns the results of
  * each, in the order of `runs`.
  */
 export async function inTurn<T>(rounds: number, runs: readonly (() => Promise<T>)[]): Promise<T[][]> {
@@ -86,7 +86,7 @@ export function cpuOf(times: readonly Timed[] = []): number {
   return median(times.map((t) => t.cpuMs));
 }
 
-/** Returns those of the programs that are not installed. */
+/** Returns the programs that are not installed. */
 export function missing(...programs: readonly string[]): string[] {
   const folders = (process.env['PATH'] ?? '').split(':');
   return programs.filter((program) => !folders.some((folder) => isProgram(join(folder, program))));

@@ -1,4 +1,4 @@
-/** A cluster whose first node is about to die, with real sockets and in its own process. HTTP requests control it. */
+/** A cluster whose first node is about to fail, with real sockets and in its own process. HTTP requests control it. */
 import { randomBytes } from 'node:crypto';
 import { createServer } from 'node:http';
 import * as z from 'zod';
@@ -14,7 +14,7 @@ import { tokenSecret } from '../secrets.ts';
 import { TOKEN_ID } from './fleet.ts';
 
 const Input = z.object({
-  /** The folder in which the lab leaves ca.pem. */
+  /** The directory to which the lab writes ca.pem. */
   folder: z.string(),
   /** How long one restore takes. */
   restoreMs: z.number(),
@@ -38,7 +38,7 @@ class Heard extends Lab {
     return super.handle(node, request);
   }
 
-  /** The times in which Proxmox VE was working until the copy ran: from each request to the event at its end. */
+  /** The time spans of Proxmox VE's tasks until the copy runs, each from its request to its final event. */
   tasks(): { readonly from: number; readonly to: number }[] {
     const ends = [
       [/\/101\/status\/shutdown$/, /CT 101 .*shut down by /],

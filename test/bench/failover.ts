@@ -1,6 +1,6 @@
 /**
- * Measures how much time a failover takes in addition to Proxmox VE's own work: in real time, with real sockets, and with dead
- * nodes that are silent for as long as on a genuine network.
+ * Measures how much time a failover takes in addition to Proxmox VE's own work. It runs in real time with real sockets, and
+ * requests to a failed node take as long to time out as on a real network.
  */
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createSocket } from 'node:dgram';
@@ -24,19 +24,19 @@ const Report = z.object({
   violations: z.array(z.unknown()),
 });
 type Report = z.infer<typeof Report>;
-/** Two times from the journal: when the operation was decided, and when the copy's service answered. */
+/** Two times from the journal: when the operation was decided, and when the copy's service responded. */
 const Journal = z.object({
   createdAt: z.number(),
   data: z.object({ verifiedAt: z.number() }),
   steps: z.array(z.object({ name: z.string(), startedAt: z.number(), endedAt: z.number().nullable() })),
 });
 
-/** The restore of a tiny container on a genuine cluster. */
+/** The restore time of a tiny container on a real cluster. */
 const RESTORE_MS = 1_400;
 const OFFLINE_WITHIN_MS = 30_000;
 const RAW = [process.execPath, join(dirname(fileURLToPath(import.meta.url)), 'raw-failover.js')] as const;
 
-type Story = 'dead node' | 'planned move';
+type Story = 'node failure' | 'planned move';
 
 /** Returns a port that is free now. */
 async function freePort(): Promise<number> {
@@ -53,7 +53,7 @@ interface Place {
   readonly service: number;
 }
 
-/** Runs `work` with a new cluster. If a node is dead, the cluster already knows it when `work` begins. */
+/** Runs `work` with a new cluster. If a node has failed, the cluster already reports it offline when `work` starts. */
 async function withCluster<T>(
   story: Story,
   before: (place: Place) => Promise<unknown>,
@@ -70,17 +70,17 @@ async function withCluster<T>(
       const control = async (what: string): Promise<Report> =>
         Report.parse(await (await fetch(`http://127.0.0.1:${lab.said.control}/${what}`)).json());
       await before(place);
-      if (story === 'dead node') {
+      if (story === 'node failure') {
         await control('kill');
         const until = Date.now() + OFFLINE_WITHIN_MS;
         while (!(await control('report')).offline) {
-          if (Date.now() > until) throw new Error('the dead node is not seen to be offline');
+          if (Date.now() > until) throw new Error('the cluster does not report the failed node offline');
           await systemClock.sleep(100);
         }
       }
       const result = await work(place);
       const report = await control('report');
-      const expected = story === 'dead node' ? 2 : 4;
+      const expected = story === 'node failure' ? 2 : 4;
       if (report.tasks.length !== expected || report.violations.length > 0)
         throw new Error(JSON.stringify(report));
       return { result, report };
@@ -129,7 +129,7 @@ function inventoryOf({ ports, service }: Place): string {
 }
 
 interface One {
-  /** From the decision (after the last failure or a person's command) to the answer. */
+  /** From the decision (after the last failed check or an operator's command) until the service responds. */
   readonly wallMs: number;
   /** The same without Proxmox VE's tasks and the fence. */
   readonly ownMs: number;
@@ -159,7 +159,7 @@ async function ours(story: Story): Promise<One> {
     },
     async (place) => {
       const words =
-        story === 'dead node' ? ['check-and-failover'] : ['failover', 'app', '--planned', '--to', 'pve2'];
+        story === 'node failure' ? ['check-and-failover'] : ['failover', 'app', '--planned', '--to', 'pve2'];
       await timed(command(place, ...words));
       const folder = join(place.folder, 'state', 'operations');
       const [file = ''] = readdirSync(folder).filter((name) => name.endsWith('.json'));
@@ -185,16 +185,16 @@ async function raw(story: Story): Promise<One> {
 }
 
 const LIMITS: Readonly<Record<Story, string>> = {
-  'dead node':
-    'three seconds of it are the full time that API, address and service of the dead node get to answer before its power is cut',
+  'node failure':
+    'Before fencing, ProxWarden waits 3 s for a response from the API, the address and the service of the failed node.',
   'planned move':
-    'the address of what has been stopped is listened to for three seconds before its copy starts, beside backup and restore',
+    'Before the copy starts, ProxWarden verifies for 3 s that the address of the stopped original no longer responds. This overlaps with the backup and the restore.',
 };
 
 export const failover: Bench = async ({ quick }) => {
   const measures: Measure[] = [];
   const rounds = quick ? 1 : 3;
-  for (const story of ['dead node', 'planned move'] as const) {
+  for (const story of ['node failure', 'planned move'] as const) {
     const mine: One[] = [];
     const theirs: One[] = [];
     for (let round = 0; round < rounds; round += 1) {
@@ -204,9 +204,9 @@ export const failover: Bench = async ({ quick }) => {
     const own = median(mine.map((o) => o.ownMs));
     const [wall, rawWall] = [mine, theirs].map((those) => ms(median(those.map((o) => o.wallMs))));
     measures.push({
-      what: `${story}, tiny container: beside Proxmox VE's tasks${story === 'dead node' ? ' and the fence' : ''}`,
-      ours: `${ms(own)} of ${wall ?? ''}`,
-      against: `the same API calls as a script: ${ms(median(theirs.map((o) => o.ownMs)))} of ${rawWall ?? ''}`,
+      what: `${story === 'node failure' ? 'failover' : story} of a tiny container: overhead (time outside Proxmox VE's tasks${story === 'node failure' ? ' and fencing' : ''})`,
+      ours: `${ms(own)} of ${wall ?? ''} in total`,
+      against: `a script with the same API calls: ${ms(median(theirs.map((o) => o.ownMs)))} of ${rawWall ?? ''} in total`,
       value: own,
       goal: 5000,
       unit: 'ms',

@@ -8,7 +8,7 @@ export interface Fleet {
   readonly nodes: number;
   /** Containers in all clusters together. */
   readonly containers: number;
-  /** The checks of each container, at its own address; those of kind tcp and http use the ports of targets.ts. */
+  /** The checks of each container, at its own address. TCP and HTTP checks use the ports of targets.ts. */
   readonly checks: readonly ('tcp' | 'http' | 'ping')[];
 }
 
@@ -38,7 +38,7 @@ export function nodeNames(cluster: string, { nodes }: Fleet): string[] {
   return Array.from({ length: nodes }, (_, n) => `${cluster}-pve${n + 1}`);
 }
 
-/** Distributes the containers over the clusters, and there over the nodes. */
+/** Distributes the containers evenly over the clusters and their nodes. */
 export function containersOf(fleet: Fleet): FleetContainer[] {
   if (fleet.containers > CONTAINERS_MAX) throw new Error('more containers than loopback addresses');
   const clusters = clusterNames(fleet);
@@ -78,12 +78,12 @@ export function worldOf(fleet: Fleet, cluster: string, secret = tokenSecret()): 
 }
 
 export interface InventoryPorts {
-  /** The API's port of each node. */
+  /** The API port of each node. */
   readonly api: Readonly<Record<string, number>>;
   readonly targets: TargetPorts;
 }
 
-/** Returns an inventory file for each cluster, by the cluster's name. The files expect `token` and `ca.pem` beside them. */
+/** Returns an inventory file for each cluster, by the cluster's name. The files expect `token` and `ca.pem` in the same directory. */
 export function inventoryOf(fleet: Fleet, { api, targets }: InventoryPorts): Record<string, string> {
   const all = containersOf(fleet);
   return Object.fromEntries(

@@ -1,6 +1,6 @@
 /**
- * A lab on the virtual clock with the speeds of genuine clusters (PROXMOX.md), so that every wait counts in full and a busy
- * machine changes nothing. ProxWarden's own processor time is not included: failover.ts measures it in real time.
+ * A lab on the virtual clock with the speeds of real clusters (docs/proxmox.md), so that every wait counts in full and a busy
+ * machine changes nothing. ProxWarden's own CPU time is not included: failover.ts measures it in real time.
  */
 import { plain } from '../scenarios/harness/programs.ts';
 import { Stage } from '../scenarios/harness/stage.ts';
@@ -9,9 +9,9 @@ import { WorldFile } from '../scenarios/harness/world.ts';
 
 /** The speed of backup and restore with zstd: 89 MB/s. */
 const THROUGHPUT_MIB = 85;
-/** Added to the lab's 1.5 s, since the slowest measured container answered 4.7 s after the order to start it. */
+/** Added to the lab's 1.5 s, since the slowest measured container responded 4.7 s after the start request. */
 const SLOWER_START_MS = 3_200;
-/** How long a smart plug takes for each answer. */
+/** How long a smart plug takes for each response. */
 const PLUG_MS = 500;
 
 const NODES = ['pve1', 'pve2', 'pve3'];
@@ -19,7 +19,7 @@ const HOST = '10.0.0.101';
 
 export interface Size {
   readonly sizeMiB: number;
-  /** Whether pve3 keeps a stopped copy of the backup. */
+  /** Whether pve3 keeps a standby. */
   readonly standby: boolean;
 }
 

@@ -9,7 +9,7 @@ import * as z from 'zod';
 import { clusterNames, nodeNames, worldOf } from './fleet.ts';
 
 const Input = z.object({
-  /** The folder in which the labs leave ca.pem. */
+  /** The directory to which the labs write ca.pem. */
   folder: z.string(),
   fleet: z.object({
     clusters: z.number(),
@@ -22,7 +22,7 @@ const Input = z.object({
 const { folder, fleet } = Input.parse(JSON.parse(process.argv[2] ?? ''));
 const tls = await labCertificate(folder, systemClock.now());
 const ports: Record<string, number> = {};
-/** The requests since the number was last read. */
+/** The number of requests since it was last read. */
 let requests = 0;
 for (const cluster of clusterNames(fleet)) {
   const lab = new Lab({

@@ -1,4 +1,4 @@
-/** `npm run bench` runs all benchmarks, or those whose name contains one of the given words. The tables go into test/README.md. */
+/** `npm run bench` runs all benchmarks, or those whose name contains one of the given words. A full run updates docs/measurements.md. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
 import { batch } from './batch.ts';
@@ -15,9 +15,9 @@ import { stateWrite } from './state-write.ts';
 
 /** In the order of the page. Each part has its own table. */
 const PARTS: Readonly<Record<string, Readonly<Record<string, Bench>>>> = {
-  'When something fails': { outage: outages, failover, batch },
-  'While all is well': { 'start-up': startUp, quiet, looks, probes, ping },
-  'Thousands of containers': { scale, 'state-write': stateWrite },
+  'Failover and restore': { outage: outages, failover, batch },
+  'Monitoring healthy guests': { 'start-up': startUp, quiet, looks, probes, ping },
+  'Large installations': { scale, 'state-write': stateWrite },
 };
 
 const PAGE = 'docs/measurements.md';
@@ -32,18 +32,18 @@ function goalOf({ goal, unit }: Measure): string {
   return unit === 'ms' ? `≤ ${goal / 1000} s` : `≤ ${goal} ${unit}`;
 }
 
-/** Formats a table for each part, and below them each reason for a missed goal once. */
+/** Formats a table for each part, and one footnote for each distinct reason for a missed goal. */
 function pageOf(parts: ReadonlyMap<string, readonly Measure[]>): string {
   const reasons: string[] = [];
   const noteOf = (measure: Measure): string => {
     if (isMet(measure)) return '';
-    const { limit: reason = 'missed in this run' } = measure;
+    const { limit: reason = 'The goal was missed in this run.' } = measure;
     if (!reasons.includes(reason)) reasons.push(reason);
     return ` (${reasons.indexOf(reason) + 1})`;
   };
   const tables = [...parts].map(([title, measures]) =>
     [
-      `| ${title} | ProxWarden | compared with | result | goal |`,
+      `| ${title} | ProxWarden | reference | result | goal |`,
       '| --- | --- | --- | --- | --- |',
       ...measures.map(
         (m) =>
@@ -52,7 +52,7 @@ function pageOf(parts: ReadonlyMap<string, readonly Measure[]>): string {
     ].join('\n'),
   );
   const notes = reasons.map((reason, n) => `(${n + 1}) ${reason}`).join('\\\n');
-  return [...tables, ...(notes === '' ? [] : [`Where a goal is missed:\\\n${notes}`])].join('\n\n');
+  return [...tables, ...(notes === '' ? [] : [`Missed goals:\\\n${notes}`])].join('\n\n');
 }
 
 function machine(): string {
@@ -90,14 +90,14 @@ async function main(argv: readonly string[]): Promise<number> {
   if (options.quick) return measures.length > 0 ? 0 : 1;
   if (words.length === 0 && !skipped) {
     const page = readFileSync(PAGE, 'utf8');
-    if (!MARK.test(page)) throw new Error(`${PAGE} has no place for the tables`);
-    const text = `${machine()}:\n\n${pageOf(parts)}`;
+    if (!MARK.test(page)) throw new Error(`${PAGE} has no <!-- bench --> markers`);
+    const text = `Measured on ${machine()}. A result with × is ProxWarden's figure divided by the reference.\n\n${pageOf(parts)}`;
     writeFileSync(
       PAGE,
       page.replace(MARK, (_all, begin: string, end: string) => `${begin}\n${text}\n\n${end}`),
     );
   }
-  // A goal that is known to be out of reach is reported, but is no failure.
+  // A goal that is known to be out of reach is reported, but does not fail the run.
   return measures.some((m) => !isMet(m) && m.limit === undefined) ? 1 : 0;
 }
 

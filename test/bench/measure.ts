@@ -1,12 +1,12 @@
-/** A result of a benchmark: a figure of ours divided by a peer's from the same run. */
+/** One result of a benchmark, usually ProxWarden's figure divided by a reference from the same run. */
 export interface Measure {
-  /** `start-up: --version`. */
+  /** The row's label: `start-up time: --version`. */
   readonly what: string;
-  /** The peer and its figure: `node -e 0: 98 ms`. */
+  /** The reference and its figure: `node -e 0: 98 ms`. */
   readonly against: string;
-  /** Our figure, as people read it: `126 ms`. */
+  /** ProxWarden's figure, formatted: `126 ms`. */
   readonly ours: string;
-  /** The value that the goal limits, mostly a ratio. */
+  /** The value that is compared with the goal, usually a ratio. */
   readonly value: number;
   /** The highest value that meets the goal. */
   readonly goal: number;
@@ -21,14 +21,14 @@ export interface BenchOptions {
   readonly quick: boolean;
 }
 
-/** A benchmark. `skipped`: the programs of the peer that this machine doesn't have. */
+/** A benchmark. `skipped` names the reference programs that are not installed. */
 export type Bench = (options: BenchOptions) => Promise<readonly Measure[] | { readonly skipped: string }>;
 
 export function isMet({ value, goal }: Measure): boolean {
   return value <= goal;
 }
 
-/** The median of several runs, which a short load on the machine doesn't change. */
+/** The median of several runs, which a brief load spike does not affect. */
 export function median(values: readonly number[]): number {
   const sorted = values.toSorted((a, b) => a - b);
   const [low = NaN, high = NaN] = [sorted[(sorted.length - 1) >> 1], sorted[sorted.length >> 1]];

@@ -1,4 +1,4 @@
-/** Measures how long nobody gets an answer after a node has lost its power, and how long a test restore takes. */
+/** Measures the downtime after a node loses power, and the duration of a test restore. */
 import assert from 'node:assert/strict';
 import type { Stage } from '../scenarios/harness/stage.ts';
 import { carryOut } from '../scenarios/harness/steps.ts';
@@ -6,7 +6,7 @@ import { genuineStage, type Size } from './genuine.ts';
 import { median, ms, type Bench, type Measure } from './measure.ts';
 
 const MINUTE_MS = 60_000;
-/** The seconds of the minute at which the power is cut, so that it also happens at different moments between two looks. */
+/** The seconds of the minute at which the power is cut, chosen to fall at different offsets between two polls. */
 const MOMENTS = [0, 7, 14, 21, 28, 35, 42, 49, 56];
 const CRON = '--for 55s --every 10s';
 
@@ -14,7 +14,7 @@ const GIB = 1024;
 
 interface Took {
   readonly wholeMs: number;
-  /** The part of it that is Proxmox VE's restore; 0: nothing was restored. */
+  /** The time spent in Proxmox VE's restore, or 0 if nothing was restored. */
   readonly restoreMs: number;
 }
 
@@ -48,7 +48,7 @@ async function took(size: Size, end: RegExp, play: (stage: Stage) => Promise<num
 
 function outage(size: Size, second: number): Promise<Took> {
   return took(size, / CT \d+ \(web\) started by /, async (stage) => {
-    // The first run has begun to create the standby.
+    // The first run has started to create the standby.
     if (size.standby) await carryOut(stage, 'wait 30m');
     const { clock } = stage;
     const cutAt = Math.ceil(clock.now() / MINUTE_MS) * MINUTE_MS + second * 1000;
@@ -73,8 +73,8 @@ export const outages: Bench = async ({ quick }) => {
     const restoreMs = median(all.map((one) => one.restoreMs));
     return {
       what,
-      ours: usual === most ? usual : `${usual}, at most ${most}`,
-      against: restoreMs === 0 ? '' : `Proxmox VE's restore, not counted in the result: ${ms(restoreMs)}`,
+      ours: usual === most ? usual : `median ${usual}, maximum ${most}`,
+      against: restoreMs === 0 ? '' : `Proxmox VE's restore (subtracted from the result): ${ms(restoreMs)}`,
       value: median(all.map((one) => one.wholeMs - one.restoreMs)),
       goal,
       unit: 'ms',
@@ -87,18 +87,18 @@ export const outages: Bench = async ({ quick }) => {
   };
   return [
     measure(
-      'power cut, 1 GiB restored elsewhere: until it answers',
+      'power cut: downtime with a restore of 1 GiB',
       await cuts({ sizeMiB: GIB, standby: false }),
       150_000,
     ),
     measure(
-      'power cut, standby of 1 GiB or of 100: until it answers',
+      'power cut: downtime with a standby (1 GiB or 100 GiB)',
       [
         ...(await cuts({ sizeMiB: GIB, standby: true })),
         ...(await cuts({ sizeMiB: 100 * GIB, standby: true })),
       ],
       45_000,
     ),
-    measure('test restore of 1 GiB (`drill`)', [await drill()], 60_000),
+    measure('test restore (`drill`) of 1 GiB: duration', [await drill()], 60_000),
   ];
 };

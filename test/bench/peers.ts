@@ -12,22 +12,22 @@ import { inventoryOf, TOKEN_ID, type Fleet } from './fleet.ts';
 export interface Peer<T> {
   /** The message that it sent when it was ready. */
   readonly said: T;
-  /** Sends the program an empty line, and returns its answer. */
+  /** Sends the program an empty line, and returns its reply. */
   ask(): Promise<string>;
   stop(): void;
 }
 
-/** Starts one of the programs in this folder, and waits for the line of JSON that says it is ready. */
+/** Starts one of the programs in this directory, and waits for the line of JSON that reports it ready. */
 export async function startPeer<T>(name: string, input: unknown, said: z.ZodType<T>): Promise<Peer<T>> {
   const script = join(dirname(fileURLToPath(import.meta.url)), `${name}.js`);
   const child = spawn(process.execPath, ['--enable-source-maps', script, JSON.stringify(input)], {
-    // The program ends with its standard input, and so also if this process is killed.
+    // The program exits when its standard input closes, so it also exits if this process is killed.
     stdio: ['pipe', 'pipe', 'inherit'],
   });
   const lines = createInterface(child.stdout);
   const answer = (): Promise<string> =>
     new Promise((resolve, reject) => {
-      child.once('exit', (code) => reject(new Error(`${name} has ended with ${code ?? 'a signal'}`)));
+      child.once('exit', (code) => reject(new Error(`${name} exited with ${code ?? 'a signal'}`)));
       lines.once('line', resolve);
     });
   const first = await answer();
@@ -49,11 +49,11 @@ export interface Stage {
   readonly inventory: string;
   readonly state: string;
   readonly targets: z.infer<typeof Targets>;
-  /** The API's port of each node. */
+  /** The API port of each node. */
   readonly api: Readonly<Record<string, number>>;
   /** Flags for every command. */
   readonly flags: readonly string[];
-  /** How many requests the clusters have answered since the last call. */
+  /** How many requests the clusters have served since the last call. */
   requests(): Promise<number>;
   stop(): void;
 }
@@ -63,7 +63,7 @@ export interface StageOptions {
   readonly edit?: ((yaml: string, targets: z.infer<typeof Targets>) => string) | undefined;
 }
 
-/** Starts a fleet and everything around it in its own folder. */
+/** Starts a fleet's labs and check targets, and writes its inventory to a temporary directory. */
 export async function openStage(fleet: Fleet, options: StageOptions = {}): Promise<Stage> {
   const folder = mkdtempSync(join(tmpdir(), 'proxwarden-bench-'));
   const inventory = join(folder, 'inventory');

@@ -26,7 +26,7 @@ export const ping: Bench = async ({ quick }) => {
   });
   const stages = [stage];
   try {
-    // The same with ten tcp checks instead. The difference is the pings, and reading and reporting their checks.
+    // The baseline has ten TCP checks instead. The difference is the time to load, run and report the ping checks.
     const without = await openStage({ ...fleet, checks: ['tcp'] });
     stages.push(without);
     // The first run caches the parsed inventory.
@@ -40,7 +40,7 @@ export const ping: Bench = async ({ quick }) => {
     const ours = wallOf(whole) - wallOf(rest);
     return [
       {
-        what: `${addresses.length} pings more in one \`check\`: time`,
+        what: `\`check\`: additional time for ${addresses.length} ping checks`,
         against: `fping alone: ${ms(wallOf(alone))}`,
         ours: ms(ours),
         value: ours / wallOf(alone),

@@ -1,4 +1,4 @@
-/** Measures many probes in one `check`, half tcp and half http, and then probes of which some never answer. */
+/** Measures one `check` with many checks, half TCP and half HTTP, and then one in which some checks time out. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -11,11 +11,12 @@ import { ms, type Bench, type Measure } from './measure.ts';
 import { openStage, type Stage } from './peers.ts';
 
 const EXPORTER = 'prometheus-blackbox-exporter';
-/** How many probes `check` runs at the same time (prober.ts). */
+/** How many checks `check` runs concurrently (prober.ts). */
 const CONCURRENCY = 256;
 const EXPORTER_LIMIT =
-  'a third of it is no probing: Node starts, inventory, cluster and state are read, and each service is judged';
-const HANGING_LIMIT = 'once it is known what fails, its config and the tasks of its node are read';
+  'A third of the time is spent outside the checks: starting Node.js, reading the inventory, the cluster and the state, and evaluating the health of each guest.';
+const HANGING_LIMIT =
+  'After the checks time out, ProxWarden reads the config of each failing guest and the tasks of its node.';
 
 const MODULES = `modules:
   http: { prober: http, timeout: 5s, http: { preferred_ip_protocol: ip4 } }
@@ -32,7 +33,7 @@ export const probes: Bench = async ({ quick }) => {
   return measures;
 };
 
-/** A fleet with two nodes, so that almost all the work is probing. */
+/** A fleet with two nodes, so that the checks are almost all of the work. */
 function fleetOf(count: number) {
   return { clusters: 1, nodes: 2, containers: count / 2, checks: ['tcp', 'http'] } as const;
 }
@@ -54,7 +55,8 @@ async function compare(count: number, rounds: number): Promise<Measure> {
     const client = [process.execPath, join(here, 'ask-exporter.js'), exporter.url, String(CONCURRENCY)];
     const askExporter = async () => {
       const ran = await timed(['sh', '-c', 'exec "$@" <"$0"', file, ...client]);
-      if (!ran.stdout.includes(`${count} of ${count}`)) throw new Error(`not all answered: ${ran.stdout}`);
+      if (!ran.stdout.includes(`${count} of ${count}`))
+        throw new Error(`not all targets responded: ${ran.stdout}`);
       return ran;
     };
     await cronHasRun(stage);
@@ -63,8 +65,8 @@ async function compare(count: number, rounds: number): Promise<Measure> {
       askExporter,
     ]);
     return {
-      what: `${count.toLocaleString('en')} probes in one \`check\``,
-      against: `blackbox exporter, keep-alive: ${ms(wallOf(theirs))}`,
+      what: `\`check\` with ${count.toLocaleString('en')} TCP and HTTP checks: time`,
+      against: `Prometheus blackbox exporter with keep-alive: ${ms(wallOf(theirs))}`,
       ours: ms(wallOf(ours)),
       value: wallOf(ours) / wallOf(theirs),
       goal: 1,
@@ -77,7 +79,7 @@ async function compare(count: number, rounds: number): Promise<Measure> {
   }
 }
 
-/** Runs cron once, which reads the containers' configs and caches the parsed inventory. The following runs are then ordinary ones. */
+/** Runs `check-and-failover` once, which reads the containers' configs and caches the parsed inventory. Later runs are then typical. */
 async function cronHasRun({ flags }: Stage): Promise<void> {
   await timed([...PROXWARDEN, 'check-and-failover', ...flags], { codes: [0, 3, 4, 5] });
 }
@@ -98,7 +100,7 @@ async function startExporter(stage: Stage): Promise<{ child: ChildProcess; url: 
     await systemClock.sleep(50);
   }
   child.kill();
-  throw new Error(`${EXPORTER} does not answer on ${url}`);
+  throw new Error(`${EXPORTER} does not respond at ${url}`);
 }
 
 async function freePort(): Promise<number> {
@@ -109,7 +111,7 @@ async function freePort(): Promise<number> {
   return typeof address === 'object' && address !== null ? address.port : 0;
 }
 
-/** Measures the whole `check` against one timeout of a probe, with ports that accept connections and never answer. */
+/** Measures the whole `check` against the timeout of one check, with ports that accept connections and never respond. */
 async function hanging(quick: boolean): Promise<Measure> {
   const [count, silent] = quick ? [100, 30] : [1_000, 300];
   const timeoutMs = quick ? 1_000 : 5_000;
@@ -128,8 +130,8 @@ async function hanging(quick: boolean): Promise<Measure> {
       () => timed([...PROXWARDEN, 'check', ...stage.flags], { codes: [3, 5] }),
     ]);
     return {
-      what: `${count.toLocaleString('en')} probes, ${silent} of which never answer`,
-      against: `one timeout of a probe: ${ms(timeoutMs)}`,
+      what: `\`check\` with ${count.toLocaleString('en')} checks, of which ${silent} time out: time`,
+      against: `the timeout of one check: ${ms(timeoutMs)}`,
       ours: ms(wallOf(ours)),
       value: wallOf(ours) / timeoutMs,
       goal: 1.2,

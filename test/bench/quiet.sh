@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# The work of a quiet `check-and-failover` as a shell script: the clusters by curl and jq, the probes by curl and nc, 16 at
-# a time, the counts in a JSON file. What ProxWarden knows beyond that (verdicts, proofs, journals) is left out.
-#   quiet.sh FOLDER: `api` (one URL of each node a line: NODE URL), `probes` (NAME KIND HOST PORT), token, ca.pem, counts.json
+# The work of `check-and-failover` with healthy guests, as a shell script. It reads the cluster with curl and jq, runs the checks
+# with curl and nc, 16 at a time, and keeps the failure counts in a JSON file. Health, proofs and journals are left out.
+#   quiet.sh DIR: DIR has `api` (lines of NODE URL), `probes` (lines of NAME KIND HOST PORT), token, ca.pem and counts.json
 set -euo pipefail
 cd "$1"
 token=$(<token)
@@ -20,7 +20,7 @@ while read -r node url; do
   [ "$quorate" = 1 ] && [ -z "$first" ] && first=$url
 done <api
 [ -n "$first" ] || { echo "no endpoint has quorum"; exit 5; }
-# One curl for what is asked of one node, so that it is one connection.
+# One curl for all requests to one node, so that they share a connection.
 curl -sSf -m 10 --cacert ca.pem -H "$auth" "$first/api2/json/version" -o "$work/version" \
   "$first/api2/json/cluster/resources" -o "$work/resources" \
   "$first/api2/json/cluster/ha/resources" -o "$work/ha" \
@@ -30,7 +30,7 @@ while read -r node url; do
 done <api
 jq -e '[.data[] | select(.type == "lxc") | {vmid, node, status}]' "$work/resources" >"$work/guests"
 
-# The smallest shell there is for each: bash itself would cost more than what it runs.
+# Each check uses sh, because starting bash would cost more than the check.
 xargs -P 16 -L 1 sh -c '
   if [ "$2" = tcp ]; then nc -z -w 5 "$3" "$4"; else curl -sf -m 5 -o /dev/null "http://$3:$4/"; fi &&
     echo "$1 ok" || echo "$1 fail"' probe <probes >"$work/results"

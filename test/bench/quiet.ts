@@ -1,4 +1,4 @@
-/** Compares a run of cron that finds everything in order with a shell script that does the same work. */
+/** Compares a `check-and-failover` that finds all guests healthy with a shell script that does the same work. */
 import { mkdirSync, copyFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { cpuOf, inTurn, missing, PROXWARDEN, timed, wallOf, type Timed } from './child.ts';
@@ -9,7 +9,7 @@ import { openStage } from './peers.ts';
 const FLEET = { clusters: 1, nodes: 3, containers: 50, checks: ['tcp', 'http'] } as const;
 
 const LIMIT =
-  'a fifth of it goes to loading the program, a tenth to checking what clusters answer and what is kept';
+  'Loading the program takes a fifth of the time, and validating API responses and stored files takes a tenth.';
 
 export const quiet: Bench = async ({ quick }) => {
   const lacks = missing('curl', 'nc', 'jq', 'xargs');
@@ -28,14 +28,14 @@ export const quiet: Bench = async ({ quick }) => {
     const script = resolve('test/bench/quiet.sh');
     const healthy = (said: RegExp, run: Promise<Timed>): Promise<Timed> =>
       run.then((one) => {
-        if (!said.test(one.stdout)) throw new Error(`not quiet: ${one.stdout}${one.stderr}`);
+        if (!said.test(one.stdout)) throw new Error(`not all guests are healthy: ${one.stdout}${one.stderr}`);
         return one;
       });
     const [ours, theirs] = await inTurn(quick ? 1 : 15, [
       () => healthy(/^50 of 50 /, timed([...PROXWARDEN, 'check-and-failover', ...stage.flags])),
       () => healthy(/^50 healthy/, timed(['bash', script, folder])),
     ]);
-    const what = 'quiet `check-and-failover`, 50 containers, 100 probes, 3 nodes';
+    const what = '`check-and-failover`, 50 containers, 100 checks, 3 nodes';
     const measure = (kind: string, of: typeof wallOf) =>
       ({
         what: `${what}: ${kind}`,
@@ -46,7 +46,7 @@ export const quiet: Bench = async ({ quick }) => {
         unit: '×',
         limit: LIMIT,
       }) as const;
-    return [measure('time', wallOf), measure('processor', cpuOf)];
+    return [measure('time', wallOf), measure('CPU time', cpuOf)];
   } finally {
     stage.stop();
   }

@@ -1,4 +1,4 @@
-/** A person's script in place of a failover: the same calls in the same order, and nothing else. */
+/** A minimal failover script for comparison: the same API calls in the same order, and nothing else. */
 import { readFileSync } from 'node:fs';
 import { Resolver } from 'node:dns/promises';
 import { systemClock } from '../../lib/util/clock.ts';
@@ -11,7 +11,7 @@ const Input = z.object({
   ca: z.string(),
   ports: z.object({ api: z.record(z.string(), z.number()), plugs: z.number() }),
   service: z.number(),
-  story: z.enum(['dead node', 'planned move']),
+  story: z.enum(['node failure', 'planned move']),
 });
 /** How often the script asks whether a task has ended. */
 const POLL_MS = 250;
@@ -57,7 +57,7 @@ async function plug(query: string): Promise<void> {
   await body.text();
 }
 
-/** Whether the container's name server answers. */
+/** Whether the container's name server responds. */
 async function answers(): Promise<boolean> {
   const resolver = new Resolver({ timeout: 3000, tries: 1 });
   resolver.setServers([`127.0.0.1:${service}`]);
@@ -85,8 +85,8 @@ const begun = performance.now();
 let fenceMs = 0;
 await call('GET', '/cluster/status');
 await call('GET', '/cluster/resources');
-if (story === 'dead node') {
-  // The node should not answer.
+if (story === 'node failure') {
+  // The node must not respond.
   const asked = call('GET', '/nodes/pve1/status').catch((error: unknown) => {
     if (!(error instanceof Error) || !error.message.includes(': 595 ')) throw error;
   });

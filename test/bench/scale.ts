@@ -1,13 +1,14 @@
-/** Compares a quiet run of cron over a large fleet with one over a tenth of it. */
+/** Compares a `check-and-failover` of a large, healthy fleet with one of a fleet a tenth of its size. */
 import { PROXWARDEN, timed, wallOf, type Timed } from './child.ts';
 import type { Fleet } from './fleet.ts';
 import { median, ms, type Bench } from './measure.ts';
 import { openStage } from './peers.ts';
 
-/** Prints the process's highest use of memory, in KiB, as its last line. */
+/** Prints the process's peak memory use, in KiB, as its last line. */
 const PEAK = 'data:text/javascript,process.on("exit",()=>console.error(process.resourceUsage().maxRSS))';
 
-const MEMORY_LIMIT = 'half of it is garbage that Node has not collected yet; 60 to 90 MB are in use';
+const MEMORY_LIMIT =
+  'Half of the memory is garbage that Node.js has not collected yet. 60 to 90 MB are in use.';
 
 interface Tick {
   readonly runs: readonly Timed[];
@@ -30,20 +31,20 @@ export const scale: Bench = async ({ quick }) => {
   const tenth = await ticks(small, rounds);
   const whole = await ticks(large, rounds);
   const { clusters, nodes, containers } = large;
-  const what = `quiet run, ${containers.toLocaleString('en')} containers, ${clusters * nodes} nodes, ${clusters} clusters`;
+  const what = `\`check-and-failover\`, ${containers.toLocaleString('en')} healthy containers, ${clusters * nodes} nodes, ${clusters} clusters`;
   const ours = ms(wallOf(whole.runs));
   const allowed = 6 * clusters + 2 * clusters * nodes;
   return [
     {
       what: `${what}: time`,
-      against: `itself at ${small.containers.toLocaleString('en')}: ${ms(wallOf(tenth.runs))}`,
+      against: `ProxWarden with ${small.containers.toLocaleString('en')} containers: ${ms(wallOf(tenth.runs))}`,
       ours,
       value: wallOf(whole.runs) / wallOf(tenth.runs),
       goal: 11,
       unit: '×',
     },
     {
-      what: `${what}: memory`,
+      what: `${what}: peak memory`,
       against: '',
       ours: `${Math.round(whole.peakMb)} MB`,
       value: whole.peakMb,
@@ -53,7 +54,7 @@ export const scale: Bench = async ({ quick }) => {
     },
     {
       what: `${what}: API calls`,
-      against: '6 a cluster, 2 a node',
+      against: 'a budget of 6 per cluster and 2 per node',
       ours: String(whole.requests),
       value: whole.requests,
       goal: allowed,
@@ -68,7 +69,7 @@ async function ticks(fleet: Fleet, rounds: number): Promise<Tick> {
   const run = (): Promise<Timed> =>
     timed([node, '--import', PEAK, program, 'check-and-failover', ...stage.flags]);
   try {
-    // The first run reads every container's config, and the second uses the data that the first has kept.
+    // The first run reads every container's config, and the second uses the data that the first has cached.
     await run();
     await run();
     await stage.requests();
@@ -77,7 +78,7 @@ async function ticks(fleet: Fleet, rounds: number): Promise<Tick> {
     const requests = (await stage.requests()) / rounds;
     const peakMb = median(runs.map((one) => Number(one.stderr.trim().split('\n').at(-1)) / 1024));
     if (!runs.every((candidate) => candidate.stdout.startsWith(`${fleet.containers} of `)))
-      throw new Error(`not quiet: ${runs[0]?.stdout}${runs[0]?.stderr}`);
+      throw new Error(`not all guests are healthy: ${runs[0]?.stdout}${runs[0]?.stderr}`);
     return { runs, peakMb, requests };
   } finally {
     stage.stop();

@@ -1,12 +1,12 @@
-/** Measures how long cron's command takes before it does anything. */
+/** Measures the start-up time of short commands against that of Node.js alone. */
 import { inTurn, PROXWARDEN, timed, wallOf } from './child.ts';
 import { ms, type Bench } from './measure.ts';
 import { openStage } from './peers.ts';
 
-const VERSION_LIMIT = 'it goes to the program’s own files, and to Node’s streams, through which it prints';
-const STATUS_LIMIT = 'it goes to loading the program, and to parsing the state by its schema';
+const VERSION_LIMIT = 'The time is spent loading the program and the Node.js streams that it prints with.';
+const STATUS_LIMIT = 'The time is spent loading the program and validating the state against its schema.';
 const QUIET_LIMIT =
-  'it goes to loading the program, to verifying TLS connections, and to parsing API responses and stored files';
+  'The time is spent loading the program, verifying TLS connections, and parsing API responses and stored files.';
 
 const FLEET = { clusters: 1, nodes: 3, containers: 50, checks: ['tcp', 'http'] } as const;
 const SMALL = { ...FLEET, containers: 4 } as const;
@@ -29,7 +29,7 @@ export const startUp: Bench = async ({ quick }) => {
     const measure = (what: string, ours: number, goal: number, limit: string) =>
       ({
         what,
-        against: `\`node -e 0\`: ${ms(node)}`,
+        against: `Node.js alone (\`node -e 0\`): ${ms(node)}`,
         ours: ms(ours),
         value: ours / node,
         goal,
@@ -37,9 +37,9 @@ export const startUp: Bench = async ({ quick }) => {
         limit,
       }) as const;
     return [
-      measure('start-up: `--version`', wallOf(version), 1.5, VERSION_LIMIT),
-      measure('start-up: `status --json`, 50 containers', wallOf(status), 4, STATUS_LIMIT),
-      measure('quiet `check-and-failover`, 4 containers, 3 nodes', wallOf(quiet), 10, QUIET_LIMIT),
+      measure('start-up time: `--version`', wallOf(version), 1.5, VERSION_LIMIT),
+      measure('start-up time: `status --json`, 50 containers', wallOf(status), 4, STATUS_LIMIT),
+      measure('`check-and-failover`, 4 containers, 3 nodes: time', wallOf(quiet), 10, QUIET_LIMIT),
     ];
   } finally {
     small.stop();

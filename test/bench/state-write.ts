@@ -9,7 +9,7 @@ import { inTurn } from './child.ts';
 import { median, ms, type Bench } from './measure.ts';
 
 const LIMIT =
-  'the schema checks the state before it is written: a state that the next run can’t read would end all protection';
+  'The state is validated before it is written, because a state file that the next run cannot read would leave every guest unprotected.';
 
 function stateOf(containers: number): State {
   const state = emptyState();
@@ -66,7 +66,7 @@ export const stateWrite: Bench = async ({ quick }) => {
     ]);
     const of = (times: readonly number[] = []): number => median(times);
     const against = `\`JSON.stringify\` and fsync: ${ms(of(least))}`;
-    const what = `state write, ${count.toLocaleString('en')} containers`;
+    const what = `writing the state file, ${count.toLocaleString('en')} containers: time`;
     const ratio = (times: readonly number[] = []) =>
       ({ ours: ms(of(times)), value: of(times) / of(least), unit: '×' }) as const;
     return [{ what, against, ...ratio(written), goal: 1.5, limit: LIMIT }];

@@ -1,4 +1,4 @@
-/** The cheapest possible targets for probes: a port that accepts, one that answers HTTP, and one that never answers. */
+/** The cheapest possible targets for checks: a port that accepts connections, one that serves HTTP, and one that never responds. */
 import { createServer, type Socket } from 'node:net';
 
 const ANSWER =
