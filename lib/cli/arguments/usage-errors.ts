@@ -52,10 +52,14 @@ const MESSAGE_REWRITES: readonly MessageRewrite[] = [
 const STRAY_PASSWORD =
   'unexpected argument, not shown because it may be a password. Use --password-file FILE, or the prompt';
 
-/** yargs reports `--no-such` both as `no-such` and as `noSuch`. */
-function isLongFlag(name: string, argv: readonly string[]): boolean {
+/**
+ * The long flag as it was typed, if `name` is one. yargs reports `--some-flag` both as `some-flag` and as `someFlag`.
+ */
+function longFlag(name: string, argv: readonly string[]): string | undefined {
   const letters = (text: string): string => text.replaceAll('-', '').toLowerCase();
-  return argv.some((word) => /^--[a-z]/.test(word) && letters(word.replace(/=.*$/s, '')) === letters(name));
+  return argv
+    .map((word) => word.replace(/=.*$/s, ''))
+    .find((word) => /^--[a-z]/.test(word) && letters(word) === letters(name));
 }
 
 /** The error to throw. `usage`: the command's, for example `failover <name>`. */
@@ -66,7 +70,7 @@ export function toUsageError(
 ): UsageError {
   const line = message.replaceAll(/\s+/g, ' ').trim();
   const [, unknown] = /^Unknown arguments?: (.+)$/.exec(line) ?? [];
-  if (takesPassword && unknown?.split(', ').some((name) => !isLongFlag(name, argv)) === true)
+  if (takesPassword && unknown?.split(', ').some((name) => longFlag(name, argv) === undefined) === true)
     return new UsageError(STRAY_PASSWORD);
   if (unknown !== undefined) return unknownArguments(unknown.split(', '), argv);
   for (const [pattern, format] of MESSAGE_REWRITES) {
@@ -81,8 +85,11 @@ function unknownArguments(names: readonly string[], argv: readonly string[]): Us
   const asTyped = (name: string): string =>
     argv
       .map((word) => word.replace(/=.*$/, ''))
-      .find((word) => word.startsWith('-') && word.replace(/^--?/, '') === name) ?? name;
-  const typed = [...new Set(names.map(asTyped))].join(', ');
-  const message = `unknown ${names.length > 1 ? 'arguments or flags' : 'argument or flag'}: ${typed}`;
+      .find((word) => word.startsWith('-') && word.replace(/^--?/, '') === name) ??
+    longFlag(name, argv) ??
+    name;
+  const words = [...new Set(names.map(asTyped))];
+  const typed = words.join(', ');
+  const message = `unknown ${words.length > 1 ? 'arguments or flags' : 'argument or flag'}: ${typed}`;
   return /^--\S+$/.test(typed) ? new UnknownFlagError(message, typed) : new UsageError(message);
 }
