@@ -121,7 +121,8 @@ export function noticesOfOperation(op: Operation): Notice[] {
     op.kind === 'failover' && op.action?.mode === 'automatic'
       ? [startedNotice({ ...base, text: startedText(op) }, op.createdAt)]
       : [];
-  const text = op.steps.findLast((step) => step.note !== '')?.note ?? op.reason;
+  const text =
+    op.steps.findLast(({ note, result }) => note !== '' && result !== 'skipped')?.note ?? op.reason;
   const end =
     op.status === 'running'
       ? null

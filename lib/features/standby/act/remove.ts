@@ -31,7 +31,8 @@ async function remove(
   const release: CopyRemoval['release'] = async (there, api) => {
     const why = await whyNotRemovable(context, api, there, standby.operation);
     found.isChanged = why !== null;
-    return why === null ? null : `${name} on ${there.node} is kept: ${why}`;
+    // Earlier releases recognize this result by " stays: ". Never reword it.
+    return why === null ? null : `${name} on ${there.node} stays: ${why}`;
   };
   const instead = await removeCopy(context, record, { copy: standby, release, endsWithNode: true });
   if (instead === null) return `deleted ${name}`;
