@@ -95,7 +95,7 @@ export async function addPrivileges(view: ClusterView, { api, cluster, signal }:
   try {
     const granted = await api.permissions({ signal });
     view.mayGuard = granted['/']?.includes('Sys.Console') ?? false;
-    // Before Proxmox VE 9 a token does not need Sys.Modify to restore a privileged container (PROXMOX.md).
+    // Before Proxmox VE 9 a token does not need Sys.Modify to restore a privileged container (docs/proxmox.md).
     const versions = [view.version, ...view.nodes.map(({ version }) => version?.text)];
     const needsSysModify = versions.some((text) => Number.parseInt(text ?? '', 10) >= 9);
     view.maySysModify = !needsSysModify || granted['/']?.includes('Sys.Modify') === true;
@@ -216,8 +216,8 @@ async function addSizes(
 }
 
 /**
- * Completes a node that was read again with the facts that only the earlier, fuller read has. Everything is kept, so that a
- * new fact can't be forgotten, except the signs of life: those must be fresh.
+ * Completes a node that was read again with the facts that only the earlier, fuller read has. Everything is kept, so
+ * that a new fact can't be forgotten, except the signs of life: those must be fresh.
  */
 export function withLastingFacts(fresh: NodeView, earlier: NodeView | undefined): NodeView {
   if (earlier === undefined) return fresh;

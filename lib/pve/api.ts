@@ -60,8 +60,8 @@ export interface RestoreRequest {
   /** All mount points with their values, to replace the archive's; null: the archive's are used. */
   readonly mounts: Readonly<Record<string, string>> | null;
   /**
-   * Replaces the stopped container that has the vmid, and destroys it first (PROXMOX.md, “A restore over a container”).
-   * Default: no.
+   * Replaces the stopped container that has the vmid, and destroys it first (docs/proxmox.md, “Restore over a
+   * container”). Default: no.
    */
   readonly force?: boolean;
   /** All NICs, `net0` and so on, to replace the archive's. */
@@ -81,8 +81,8 @@ export interface NewVm extends Required<
 }
 
 /**
- * An HA entry. A disabled one always has a group, or its guest would be moved to an online node (PROXMOX.md, “Keep a
- * dead node’s container from starting”).
+ * An HA entry. A disabled one always has a group, or its guest would be moved to an online node (docs/proxmox.md,
+ * “Autostart block”).
  */
 type NewHaResource = { readonly comment: string } & (
   | { readonly state: 'disabled'; readonly group: string }
@@ -91,7 +91,7 @@ type NewHaResource = { readonly comment: string } & (
 
 /**
  * While a container starts, which takes 20 s on a busy node, its node does not report its status, but returns the
- * config at once (PROXMOX.md, “Power”).
+ * config at once (docs/proxmox.md, “Power”).
  */
 export interface DetailOptions extends CallOptions {
   /**

@@ -1,8 +1,8 @@
 /**
  * Checks a virtual machine's test copy at its real address, while the original is using the same address. The copy's
- * network interfaces move from their bridges to a network namespace, and only then get a carrier (PROXMOX.md, “A copy
- * that nobody hears”). The copy's config keeps `link_down=1`, so that the machine stays isolated if it is started
- * again.
+ * network interfaces move from their bridges to a network namespace, and only then get a carrier (docs/proxmox.md,
+ * “Network isolation of test restores”). The copy's config keeps `link_down=1`, so that the machine stays isolated if
+ * it is started again.
  */
 import { isIPv6 } from 'node:net';
 import type { ShellCommand } from '../model/runtime.ts';

@@ -1,7 +1,7 @@
 /**
  * Gives a guest its original vmid back when it returns to its home node, so that everything that refers to the vmid
- * applies again: permissions, pool, firewall, backup and replication jobs (PROXMOX.md, “A restore over a container”).
- * The retired copy with that vmid is replaced only if it contains no unique data.
+ * applies again: permissions, pool, firewall, backup and replication jobs (docs/proxmox.md, “Restore over a
+ * container”). The retired copy with that vmid is replaced only if it contains no unique data.
  */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';

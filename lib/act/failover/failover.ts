@@ -1,7 +1,7 @@
 /**
- * Runs a failover step by step (lib/README.md, “From a failed check to a failover”), with the identity `new-vmid` or
- * `same-vmid` (move-config.ts). Every step is journaled first and is idempotent. A failover that cannot finish is
- * rolled back, as long as the copy's start has not been requested.
+ * Runs a failover step by step (docs/how-it-works.md, “From a failed check to a failover”), with the identity
+ * `new-vmid` or `same-vmid` (move-config.ts). Every step is journaled first and is idempotent. A failover that cannot
+ * finish is rolled back, as long as the copy's start has not been requested.
  */
 import { newerReplicaText, rememberedReplicas } from '../../decide/backups/replicas.ts';
 import { guestLabel, haSid } from '../../model/cluster/guest-kind.ts';
@@ -110,7 +110,8 @@ export async function runFailover(
   if (op.data.undoing !== null)
     return rollBack(context, action, causeToError(op.data.undoing), firstCopy(action, op));
   resetPreflight(op);
-  // If the cluster's offline report (proof: unreachable) is not enough, these steps succeed only once the failed node is proven off.
+  // If the cluster's offline report (proof: unreachable) is not enough, these steps succeed only once the failed node
+  // is proven off.
   let isOff = !action.sourceAlive && requiredLevel(context.guest.failover) > 1;
   try {
     await waitForBackupSlot(context, action, () => preflight(context, action));

@@ -1,6 +1,6 @@
 /**
- * Disarms the watchdog of an online node that an HA entry has armed, possibly an autostart block (PROXMOX.md, “Keep a
- * dead node’s container from starting”). The watchdog stays armed for ten minutes after the entry is removed, and in a
+ * Disarms the watchdog of an online node that an HA entry has armed, possibly an autostart block (docs/proxmox.md,
+ * “Autostart block”). The watchdog stays armed for ten minutes after the entry is removed, and in a
  * two-node cluster it resets the surviving node.
  */
 import { reportsArmed } from '../../decide/nodes/watchdog.ts';

@@ -26,7 +26,7 @@ import { isPaired, peerKey, type PairedCluster, witnessUrl } from '../../decide/
 import { askWitness } from '../../observe/pair.ts';
 import type { WitnessReport } from '../../model/cluster/pair.ts';
 
-/** An orderly shutdown waits up to three minutes for the guests (PROXMOX.md, “Power”). */
+/** An orderly shutdown waits up to three minutes for the guests (docs/proxmox.md, “Power”). */
 const SHUT_DOWN_WITHIN_MS = 240_000;
 const POLL_MS = 1_000;
 /** A node that has just lost power may still appear to respond. */
@@ -113,7 +113,7 @@ export async function powerOnManually(context: ActContext, request: PowerRequest
       kind: 'note',
       level: 'warn',
       container: op.container,
-      text: `cancelled ${waitingText(op)}`,
+      text: `canceled ${waitingText(op)}`,
     });
   for (const driver of able) {
     const { trouble, read } = await switchPower(context, driver, {

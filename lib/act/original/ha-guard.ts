@@ -1,9 +1,9 @@
 /**
- * Sets and removes the HA guard, an inert HA entry that blocks autostart (PROXMOX.md, “Keep a dead node’s container
- * from starting”). If a `disabled` entry is not bound to its failed node, HA moves the guest to an online node within
- * about a minute. An unbound `disabled` entry therefore never exists, even if a run is killed. With a group (8.x), the
- * entry names the group from its creation. A rule (9.x) requires an existing entry, so the entry starts as `ignored`,
- * which blocks nothing and is harmless.
+ * Sets and removes the HA guard, an inert HA entry that blocks autostart (docs/proxmox.md,
+ * “Autostart block”). If a `disabled` entry is not bound to its failed node, HA moves the guest to an online node
+ * within about a minute. An unbound `disabled` entry therefore never exists, even if a run is killed. With a group
+ * (8.x), the entry names the group from its creation. A rule (9.x) requires an existing entry, so the entry starts as
+ * `ignored`, which blocks nothing and is harmless.
  *
  * A cluster upgraded to 9.x refuses rules until its groups are migrated, and a failed node delays that. There the guard
  * uses a group, which the migration converts to a strict rule.

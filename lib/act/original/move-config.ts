@@ -1,6 +1,6 @@
 /**
  * For `same-vmid`: a root shell on a quorate node moves the original's config aside within the cluster file system
- * (PROXMOX.md, “What can cost you data”), so that nothing can start the original and the copy can take its vmid. The
+ * (docs/proxmox.md, “Data loss hazards”), so that nothing can start the original and the copy can take its vmid. The
  * disks remain. A rollback moves the config back. The file name explains the file to operators, and lets a resumed
  * operation recognize it.
  */
@@ -48,7 +48,7 @@ export async function checkConfigMovable(context: OperationContext, action: Fail
 }
 
 /**
- * Moves the config, after a fresh proof that the source is stopped (P2) or fenced (P3). Idempotent. Throws
+ * Moves the config, after a fresh proof that the source is stopped or fenced. Idempotent. Throws
  * BlockedError.
  */
 export async function moveConfig(context: OperationContext, action: FailoverAction): Promise<string> {

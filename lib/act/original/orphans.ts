@@ -27,8 +27,8 @@ import { runShellCommand, shellOf } from '../operation/shell.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 
 /**
- * A rebooting node takes about 20 s to go down and as long to come up (PROXMOX.md, “A node dies”). No second reboot is
- * requested within this time.
+ * A rebooting node takes about 20 s to go down and as long to come up (docs/proxmox.md, “Node failure”). No second
+ * reboot is requested within this time.
  */
 const REBOOT_MS = 180_000;
 

@@ -12,7 +12,7 @@ import { observeGuestFresh } from '../operation/observe-fresh.ts';
 
 /**
  * Proves from fresh reads that no other copy is running. Throws BlockedError with the missing evidence. `at`: the time
- * of the oldest read (epoch ms). `answers`: the source's node is online. `isOff`: that node is fenced (P3).
+ * of the oldest read (epoch ms). `answers`: the source's node is online. `isOff`: that node is fenced.
  */
 export async function proveOtherCopiesOff(
   context: OperationContext,

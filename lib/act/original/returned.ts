@@ -100,8 +100,8 @@ export function returnedCopyFinding(
   return {
     container: guest.name,
     text: `${what}${runningText(detail, guard)}; planned action: ${[...(unlock ? ['unlock it'] : []), ...todo].join(', ')}`,
-    // Starting a guarded guest becomes a request to the HA manager, which then keeps the guest running (PROXMOX.md,
-    // “Keep a dead node’s container from starting”).
+    // Starting a guarded guest becomes a request to the HA manager, which then keeps the guest running
+    // (docs/proxmox.md, “Autostart block”).
     loud: detail.status === 'running' || isHaStartRequested(guard?.entry),
     act: (context) => keepStopped(context, guest, { old, current, unlock, oldCopy }),
     neverTwo: true,
@@ -160,8 +160,8 @@ async function keepStopped(
 /** The steps that stop an older copy and keep it stopped. */
 export function keepStoppedSteps(old: Copy, current: Copy): Step[] {
   return [
-    // With a guard, a stop returns "OK" but the guest keeps running (PROXMOX.md, “Keep a dead node’s container from
-    // starting”), so remove the guard first.
+    // With a guard, a stop returns "OK" but the guest keeps running (docs/proxmox.md,
+    // “Autostart block”), so remove the guard first.
     { name: 'remove guard before the stop', run: (c) => removeGuardBeforeStop(c, old) },
     { name: 'stop original', run: (c, r: StepRecord) => stopReturned(c, r, old) },
     { name: 'onboot off', run: (c) => markRetired(c, old, current) },

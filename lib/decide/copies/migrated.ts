@@ -3,8 +3,8 @@
  * their lineage line. Pure.
  *
  * A vmid's config is unique in a cluster, so this is the same copy. But it may still run on its old node: a config can
- * be moved away from a node that is merely partitioned (PROXMOX.md). So nothing is started until the old node itself
- * responds and its netstat does not show the vmid.
+ * be moved away from a node that is merely partitioned (docs/proxmox.md). So nothing is started until the old node
+ * itself responds and its netstat does not show the vmid.
  */
 import type { Copy } from '../../model/decision.ts';
 import { guestLabel, storedKind, type GuestKind } from '../../model/cluster/guest-kind.ts';

@@ -1,6 +1,6 @@
 /**
- * Copies that run without a config: no list shows them, and no ordinary call can stop them (PROXMOX.md, “Copies that no
- * list shows”). Pure.
+ * Copies that run without a config: no list shows them, and no ordinary call can stop them (docs/proxmox.md,
+ * “Orphaned containers”). Pure.
  */
 import { guestLabel, guestCommand, type GuestRef, type GuestKind } from '../../model/cluster/guest-kind.ts';
 import type { Cluster, ProtectedGuest, OrphanPolicy } from '../../model/inventory/inventory.ts';

@@ -10,9 +10,9 @@ import { inspectNodeAdvice } from '../nodes/power-off-advice.ts';
 import { fenceDoubt } from '../nodes/wrong-plug.ts';
 
 /**
- * Corosync reports a node as offline after about eight seconds (PROXMOX.md, “A node dies”), and also does so for a
- * healthy node while a switch restarts. Its report alone therefore counts only after this host's own runs have seen the
- * node unreachable for this long.
+ * Corosync reports a node as offline after about eight seconds (docs/proxmox.md, “Node failure”), and also does so for
+ * a healthy node while a switch restarts. Its report alone therefore counts only after this host's own runs have seen
+ * the node unreachable for this long.
  */
 export const MIN_OFFLINE_MS = 60_000;
 
@@ -29,10 +29,10 @@ interface Row {
 
 /**
  * The truth table. The first matching row decides; each row has a test.
- * - P0 (unknown): nothing is proven.
- * - P1 (unreachable): the node is offline in a quorate view with at least two other votes, and nothing on it responds.
- * - P2 (stopped): the copy's node is online, and reports that the copy is stopped and stays stopped.
- * - P3 (fenced): a fence driver has read back "off" since the node stopped responding and no other reports "on", or an
+ * - 0, unknown: nothing is proven.
+ * - 1, unreachable: the node is offline in a quorate view with at least two other votes, and nothing on it responds.
+ * - 2, stopped: the copy's node is online, and reports that the copy is stopped and stays stopped.
+ * - 3, fenced: a fence driver has read back "off" since the node stopped responding and no other reports "on", or an
  *   operator has confirmed that the node is off.
  */
 export const TRUTH_TABLE: readonly Row[] = [
@@ -234,8 +234,8 @@ export const TRUTH_TABLE: readonly Row[] = [
 ];
 
 /**
- * The lowest level that the inventory accepts. With `same-vmid` it is at least P2: a node that is only partitioned
- * would keep running a guest whose config has been moved away, and nothing in the API would show it.
+ * The lowest level that the inventory accepts. With `same-vmid` it is at least "stopped": a node that is only
+ * partitioned would keep running a guest whose config has been moved away, and nothing in the API would show it.
  */
 export function requiredLevel({
   proof,
@@ -252,8 +252,8 @@ export function requiredLevel({
 }
 
 /**
- * Whether a proof meets the inventory's requirement. P2 is always sufficient, even where P3 is required: only an online
- * node yields P2, and its own report is the best possible evidence in that case.
+ * Whether a proof meets the inventory's requirement. "stopped" is always sufficient, even where "fenced" is required:
+ * only an online node yields "stopped", and its own report is the best possible evidence in that case.
  */
 export function isProofSufficient(
   { level }: Pick<Proof, 'level'>,
@@ -262,7 +262,10 @@ export function isProofSufficient(
   return level >= Math.min(requiredLevel(demanded), 2);
 }
 
-/** The steps that would raise a proof to the required level. The first always suffices; the others only reach P1. */
+/**
+ * The steps that would raise a proof to the required level. The first always suffices; the others only reach
+ * "unreachable".
+ */
 export function stepsToRaiseProof(
   { raise }: Pick<Proof, 'raise'>,
   demanded: Parameters<typeof requiredLevel>[0],

@@ -1,6 +1,7 @@
 /**
- * Finds the restore problems of a VM that apply on every node (PROXMOX.md, “Virtual machines”). Unlike a container's
- * copy, a VM's copy lacks the disks that are in no backup, and only root can restore physical devices. Pure.
+ * Finds the restore problems of a VM that apply on every node (docs/proxmox.md, “Virtual machines”). Unlike a
+ * container's copy, a VM's copy lacks the disks that are in no backup, and only root can restore physical devices.
+ * Pure.
  */
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';

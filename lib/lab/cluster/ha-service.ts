@@ -3,7 +3,7 @@ import { majorOf } from '../release.ts';
 import type { World } from '../world.ts';
 
 /**
- * Measured (PROXMOX.md, “Keep a dead node’s container from starting”, and its recordings' timelines), in milliseconds.
+ * Measured (docs/proxmox.md, “Autostart block”, and its recordings' timelines), in milliseconds.
  */
 const TIMES = {
   /** How often the CRM processes its entries. */

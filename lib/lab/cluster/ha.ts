@@ -46,7 +46,7 @@ export interface HaFiles {
   readonly rules: readonly HaRule[];
 }
 
-/** Measured (PROXMOX.md, “Keep a dead node’s container from starting”), in milliseconds. */
+/** Measured (docs/proxmox.md, “Autostart block”), in milliseconds. */
 const TIMES = {
   /**
    * From the entry's creation or the node's failure, whichever is later, until the CRM "fences" the node and moves the

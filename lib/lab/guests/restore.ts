@@ -18,8 +18,8 @@ const NOTHING = { services: [], usedMiB: 1 };
 const EMPTY: GuestConfig = { description: '', values: new Map() };
 
 /**
- * The worker that restores a container. It deletes data in the same order as Proxmox, with the same risks (PROXMOX.md,
- * “What can cost you data”).
+ * The worker that restores a container. It deletes data in the same order as Proxmox, with the same risks
+ * (docs/proxmox.md, “Data loss hazards”).
  */
 export async function runRestore(
   world: World,

@@ -23,8 +23,8 @@ export type QuickOrder = Exclude<ShellCommand, { kind: 'pct' }>;
 export type QuickResult = Exclude<ShellResult, { kind: 'begun' }>;
 
 /**
- * Executes a `QuickOrder`. Writes wait during a membership change, and fail without quorum (PROXMOX.md, “/etc/pve as a
- * place for state”).
+ * Executes a `QuickOrder`. Writes wait during a membership change, and fail without quorum (docs/proxmox.md,
+ * “State in /etc/pve”).
  */
 export async function carryOutOrder(world: World, node: string, order: QuickOrder): Promise<QuickResult> {
   const { cfs, core, guests, nodes } = world;

@@ -109,9 +109,9 @@ export function isPeerCertificateError(status: number, raw: string): boolean {
 }
 
 /**
- * The outcome of a write, by its response status (PROXMOX.md, “Errors”). 595: the peer could not be reached, so nothing
- * was carried out. 596: it was reached and then stopped responding. 502 to 504 come from an intermediary that may have
- * forwarded the request. PVE never returns a success status other than 200.
+ * The outcome of a write, by its response status (docs/proxmox.md, “Errors”). 595: the peer could not be reached, so
+ * nothing was carried out. 596: it was reached and then stopped responding. 502 to 504 come from an intermediary that
+ * may have forwarded the request. PVE never returns a success status other than 200.
  */
 export function outcomeOfStatus(status: number, raw = ''): Outcome {
   if (status === 595 || isPeerCertificateError(status, raw)) return 'not-sent';

@@ -1,6 +1,6 @@
 /**
- * Interprets the errors of `query-url-metadata`, which is how a node reports on a connection (PROXMOX.md, “Stand-alone
- * nodes”).
+ * Interprets the errors of `query-url-metadata`, which is how a node reports on a connection (docs/proxmox.md,
+ * “Stand-alone nodes”).
  */
 import type { WitnessReport } from '../../model/cluster/pair.ts';
 

@@ -10,8 +10,8 @@ import type { Copy } from '../../../../model/decision.ts';
 /** The time that a run needs to detect that an original is back, since older reads prove nothing. */
 const POLL_MS = 10_000;
 /**
- * A hard stop takes 1.9 s (PROXMOX.md, “Quorum” of the lab's times), and slightly longer if an autostart block has to
- * be removed first.
+ * A hard stop takes 1.9 s (docs/proxmox.md, “Quorum” of the lab's times), and slightly longer if an autostart block has
+ * to be removed first.
  */
 const STOP_MS = 5_000;
 /** While all guests are healthy, the clusters are read once a minute, however often the services are polled. */
@@ -24,7 +24,7 @@ export function reactionMs({ intervalMs }: Pick<ProtectedGuest, 'intervalMs'>): 
 
 /**
  * A case in which two copies can run. `returns`: a failed node recovers, and nothing prevents it from starting its
- * original. `cut-off`: a running node was considered failed (P1), and keeps running its original until it is reachable
+ * original. `cut-off`: a running node was considered failed, and keeps running its original until it is reachable
  * again. `unseen`: a node of a pair is powered on while ProxWarden is down or can't reach it.
  */
 export interface Exposure {

@@ -56,7 +56,7 @@ export interface Consequence {
   /** The final action; null: there is none. */
   readonly action: FailoverAction | null;
   /**
-   * The copy starts only because the cluster reports the node offline (P1). After a network partition the original
+   * The copy starts only because the cluster reports the node offline. After a network partition the original
    * keeps running beside it (split-brain).
    */
   readonly twoCopies: boolean;

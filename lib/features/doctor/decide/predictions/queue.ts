@@ -10,7 +10,7 @@ export interface QueuedFailover {
   /** A manual request does not count toward the limits. It starts as soon as a restore slot is free. */
   readonly manual: boolean;
   /**
-   * The guest fails over only because the cluster reports its node offline (P1). The guests of a node that is proven
+   * The guest fails over only because the cluster reports its node offline. The guests of a node that is proven
    * off count as one failover, whatever the limits are.
    */
   readonly alone: boolean;
