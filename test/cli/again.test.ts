@@ -1,4 +1,4 @@
-/** Tests `--for 55s --every 10s`: when runs begin and end, and their common exit code. */
+/** Tests `--for 55s --every 10s`: when runs start and end, and their combined exit code. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
@@ -14,14 +14,14 @@ import { VirtualClock } from '../../lib/lab/virtual-clock.ts';
 const PACE = { forMs: 55_000, everyMs: 10_000 };
 
 interface Played {
-  /** The times at which runs began, in seconds since the first one. */
+  /** The start times of the runs, in seconds since the first one. */
   readonly at: readonly number[];
   readonly code: ExitCode;
   readonly tookMs: number;
   readonly failures: readonly string[];
 }
 
-/** Plays runs that each take a while and end with a code, or throw. */
+/** Simulates runs that each take a while and then return a code or throw. */
 async function play(
   runs: readonly (readonly [ms: number, end: ExitCode | Error | IterationResult])[],
   stopAfterMs?: number,
@@ -47,9 +47,9 @@ async function play(
   return { at, code, tookMs: clock.now() - begun, failures };
 }
 
-test('runs begin in step, leave out the beats that they miss, and all are over in time', async () => {
+test('runs start on schedule, skip the slots that they miss, and end before the deadline', async () => {
   assert.deepEqual((await play([[2000, EXIT.ok]])).at, [0, 10, 20, 30, 40, 50]);
-  // By the longest run so far, one that begins at 50 s would not be over at 55 s.
+  // Judging by the longest run so far, a run that starts at 50 s would not end by 55 s.
   assert.deepEqual((await play([[6000, EXIT.ok]])).at, [0, 10, 20, 30, 40]);
   const missed = await play([
     [12_000, EXIT.ok],
@@ -57,11 +57,11 @@ test('runs begin in step, leave out the beats that they miss, and all are over i
   ]);
   assert.deepEqual(missed.at, [0, 20, 30, 40]);
   assert.ok(missed.tookMs <= 55_000);
-  // A restore of half an hour makes this the last run, and the next call of cron goes on with the others.
+  // A 30-minute restore makes this the last run. The next cron invocation handles the other guests.
   assert.deepEqual((await play([[1_800_000, EXIT.ok]])).at, [0]);
 });
 
-test('what has begun to fail is looked at again as soon as that can count', async () => {
+test('a failing guest is polled again as soon as the next failure can be counted', async () => {
   const hurry = { code: EXIT.unhealthy, last: false, soonMs: 5_000 };
   const { at } = await play([
     [1000, EXIT.ok],
@@ -73,7 +73,7 @@ test('what has begun to fail is looked at again as soon as that can count', asyn
   assert.deepEqual((await play([[1000, { ...hurry, soonMs: 30_000 }]])).at, [0, 10, 20, 30, 40, 50]);
 });
 
-test('a clock that is set back between two runs does not make them go on for so long', async () => {
+test('setting the clock back between two runs does not extend the schedule', async () => {
   const virtual = new VirtualClock();
   let [runs, backMs] = [0, 0];
   const clock = {
@@ -91,7 +91,7 @@ test('a clock that is set back between two runs does not make them go on for so 
   assert.deepEqual([await virtual.run(done), runs], [EXIT.ok, 1]);
 });
 
-test('the exit code is the most telling of all', async () => {
+test('returns the most significant exit code of all runs', async () => {
   const coded = async (...codes: ExitCode[]): Promise<ExitCode> =>
     (await play([...codes, ...Array<ExitCode>(6).fill(codes.at(-1) ?? EXIT.ok)].map((code) => [0, code])))
       .code;
@@ -103,7 +103,7 @@ test('the exit code is the most telling of all', async () => {
   assert.equal(await coded(EXIT.locked), EXIT.locked);
 });
 
-test('a run that fails is said and does not keep the next from being tried; a bad inventory ends it', async () => {
+test('a failed run is reported and the next one starts, but an invalid inventory ends the loop', async () => {
   const failed = await play([
     [0, new LockedError('another run holds the lock')],
     [0, new FailedError('the disk is full')],
@@ -115,7 +115,7 @@ test('a run that fails is said and does not keep the next from being tried; a ba
   await assert.rejects(play([[0, new TypeError('a bug')]]), /a bug/);
 });
 
-test('after one that has handed over an operation there is no other: its leases are let go by the end of the process', async () => {
+test('a run that hands over an operation is the last, because its leases are released when the process exits', async () => {
   const { at, code } = await play([
     [0, EXIT.ok],
     [0, { code: EXIT.unhealthy, last: true }],
@@ -123,13 +123,13 @@ test('after one that has handed over an operation there is no other: its leases 
   assert.deepEqual([at, code], [[0, 10], EXIT.unhealthy]);
 });
 
-test('SIGTERM ends it at once: between runs with their code, during one with its error', async () => {
+test('SIGTERM ends the loop at once, with the exit code between runs and with an error during a run', async () => {
   const between = await play([[1000, EXIT.unhealthy]], 15_000);
   assert.deepEqual([between.at, between.code, between.tookMs], [[0, 10], EXIT.unhealthy, 15_000]);
   await assert.rejects(play([[5000, EXIT.ok]], 12_000), /SIGTERM/);
 });
 
-test('without --every the inventory says how often', () => {
+test('without --every the interval comes from the inventory', () => {
   const wished = (...intervals: number[]) =>
     scheduleFromIntervals('55s', {
       guests: Object.fromEntries(intervals.map((intervalMs, n) => [n, containerOf({ intervalMs })])),
@@ -139,7 +139,7 @@ test('without --every the inventory says how often', () => {
   assert.equal(wished(), null);
 });
 
-test('the flags go together', () => {
+test('validates --for and --every together', () => {
   assert.equal(parseSchedule({}), null);
   assert.deepEqual(parseSchedule({ for: '55s', every: '10s' }), PACE);
   for (const [flags, says] of [

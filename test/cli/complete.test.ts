@@ -1,4 +1,4 @@
-/** Tests the completions that shells show for the tab key, and that their scripts ask the program. */
+/** Tests shell completion, and that the completion scripts call the program. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
@@ -38,7 +38,7 @@ const TYPED: readonly (readonly [readonly string[], readonly string[]])[] = [
   ],
 ];
 
-test('commands, then actions, containers and flags', async () => {
+test('completes commands, actions, guests and flags', async () => {
   for (const [words, expected] of TYPED) {
     const found = await completions({
       words,
@@ -51,7 +51,7 @@ test('commands, then actions, containers and flags', async () => {
   }
 });
 
-test('bash completes by the script that it is given', async (t) => {
+test('the generated script completes guest names in bash', async (t) => {
   const { stdout: script } = await proxwarden(['completion', 'bash']);
   const bin = mkdtempSync(join(tmpdir(), 'proxwarden-completion-'));
   t.after(() => rmSync(bin, { recursive: true, force: true }));

@@ -1,4 +1,4 @@
-/** Where the inventory and the state are looked for when nobody names them. */
+/** Tests the default inventory and state directories. */
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,7 +10,7 @@ import { installedDirs } from '../../lib/system/service-paths.ts';
 import { serviceFiles, type ServiceConfig } from '../../lib/features/setup/install/service-files.ts';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
 
-test('the inventory here, else that of the system, and each with its state', (t) => {
+test('prefers the local inventory to the system inventory, each with its state directory', (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'proxwarden-folders-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const cwd = join(folder, 'here');
@@ -25,21 +25,21 @@ test('the inventory here, else that of the system, and each with its state', (t)
   };
   mkdirSync(cwd);
   const here = ['here/inventory', 'here/state'];
-  assert.deepEqual(places(), here, 'the system has none');
+  assert.deepEqual(places(), here, 'no system inventory exists');
   mkdirSync(system.inventory);
   assert.deepEqual(places(), ['etc', 'var']);
-  // The same folders exist where somebody has only played with the lab.
+  // The lab example alone does not count as a local inventory.
   mkdirSync(join(cwd, 'inventory', 'example'), { recursive: true });
   assert.deepEqual(places(), ['etc', 'var']);
   assert.deepEqual(places({ state: 'mine' }), ['etc', 'here/mine']);
-  // A person who names an inventory has always had the state beside it.
+  // An explicit inventory keeps the local state directory, as in earlier releases.
   assert.deepEqual(places({ inventory: system.inventory }), ['etc', 'here/state']);
   assert.deepEqual(places({}, { PROXWARDEN_INVENTORY: 'other' }), ['here/other', 'here/state']);
   writeFileSync(join(cwd, 'inventory', 'home.yaml'), '');
   assert.deepEqual(places(), here);
 });
 
-test('a person who is elsewhere gets the folders of the installed service, by systemd or cron', (t) => {
+test('finds the directories of the installed systemd or cron service from any working directory', (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'proxwarden-folders-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const dirs = { systemd: join(folder, 'systemd'), cron: join(folder, 'cron') };
@@ -56,7 +56,7 @@ test('a person who is elsewhere gets the folders of the installed service, by sy
     every: '10s',
     confined: true,
   };
-  // The command that finds them; some systems let nobody write where it belongs.
+  // The wrapper passes these directories. On some systems its location is read-only.
   const command = join(folder, 'proxwarden');
   assert.match(
     installWrapper(job, join(folder, 'none', 'proxwarden')) ?? '',
@@ -67,7 +67,7 @@ test('a person who is elsewhere gets the folders of the installed service, by sy
   writeFileSync(command, '#!/bin/sh\n');
   assert.equal(installWrapper(job, command), null);
   removeWrapper(command);
-  assert.equal(readFileSync(command, 'utf8'), '#!/bin/sh\n', 'somebody else’s stays');
+  assert.equal(readFileSync(command, 'utf8'), '#!/bin/sh\n', 'an unrelated file is kept');
   for (const kind of ['cron', 'systemd'] as const) {
     mkdirSync(dirs[kind]);
     for (const { name, text } of serviceFiles(kind, job)) writeFileSync(join(dirs[kind], name), text);

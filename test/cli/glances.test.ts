@@ -1,4 +1,4 @@
-/** Between two whole runs it is enough to ask the services, for a minute and as long as all is well. */
+/** Between full runs, polling the checks is enough for up to a minute, while all guests are healthy. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { RunResult } from '../../lib/act/check-and-failover.ts';
@@ -13,7 +13,7 @@ import { tempFolder } from '../observe/probe-helpers.ts';
 const SECOND = 1_000;
 const RUN = { code: EXIT.ok, last: false };
 
-/** A whole run that began at NOW, with these results. */
+/** A full run that started at NOW, with these results. */
 function ran(t: TestContext, found: Partial<RunResult> = {}) {
   const { clock, context } = new ActBench(t);
   const service = { answers: true };
@@ -32,16 +32,16 @@ function ran(t: TestContext, found: Partial<RunResult> = {}) {
   return { clock, glances, service, note, folder };
 }
 
-test('what the last run has said holds while all services answer, and for a minute at most', async (t) => {
+test('the result of the last run stays valid for up to a minute while all checks pass', async (t) => {
   const { clock, glances } = ran(t);
   await clock.advance(50 * SECOND);
   assert.equal(await glances.pollIfHealthy(), RUN);
-  // The next look would come too late.
+  // The next poll would come too late.
   await clock.advance(1);
   assert.equal(await glances.pollIfHealthy(), null);
 });
 
-test('`status` counts them; of a runner that hangs the time stands still', async (t) => {
+test('the time of the last poll advances only with polls that pass', async (t) => {
   const { clock, glances, service, folder } = ran(t);
   assert.equal(lastPollAt(folder, NOW), NOW);
   await clock.advance(40 * SECOND);
@@ -51,19 +51,19 @@ test('`status` counts them; of a runner that hangs the time stands still', async
   await clock.advance(10 * SECOND);
   await glances.pollIfHealthy();
   assert.equal(lastPollAt(folder, NOW), NOW + 40 * SECOND);
-  // The file belongs to a folder that was copied since, or to an older run.
+  // The file belongs to a directory that was copied since, or to an older run.
   assert.equal(lastPollAt(folder, NOW - 30 * SECOND), NOW - 30 * SECOND);
   assert.equal(lastPollAt(folder, NOW + 50 * SECOND), NOW + 50 * SECOND);
 });
 
-test('one that does not answer is looked at by a whole run', async (t) => {
+test('a failed check triggers a full run', async (t) => {
   const { clock, glances, service } = ran(t);
   service.answers = false;
   await clock.advance(10 * SECOND);
   assert.equal(await glances.pollIfHealthy(), null);
 });
 
-test('after a run that had something to do or to say there is another', async (t) => {
+test('a run with an operation, a finding or a problem is followed by another full run', async (t) => {
   const outcome = { status: 'done', text: '' } as const;
   for (const found of [
     { outcomes: [{ operation: 'op-1', kind: 'restart', container: 'dns', outcome }] },

@@ -12,7 +12,7 @@ import { cluster, TOKEN } from './init-cluster.ts';
 import { person, setting } from './init-person.ts';
 import { rootStage } from './init-stage-root.ts';
 
-test('a second stand-alone node and the first one may take each other’s guests from then on', async (t) => {
+test('adding a second stand-alone node makes each node a target for the other’s guests', async (t) => {
   const dir = tempFolder(t);
   const alone = async (name: string) => {
     const { endpoint, pins } = await cluster(t, (world) => ({
@@ -90,7 +90,7 @@ test('each stand-alone node restores the other’s guests to a storage that it h
   assert.deepEqual([db?.failover.restoreStorage, db?.elsewhere['pve1']?.restoreStorage], ['tank', 'fast']);
 });
 
-test('alone on its node, a guest of either kind needs another node', async (t) => {
+test('init reports that the containers and VMs of a single node have no target node', async (t) => {
   const { endpoint, pins } = await cluster(t, (world) => ({
     ...world,
     cluster: null,

@@ -1,4 +1,4 @@
-/** Tests the backup job of `init`: it creates or extends one only where that fits, suits the guests, and deletes nothing unasked. */
+/** `init` creates or extends a backup job only if it fits the storage, suits the guests, and prunes nothing without confirmation. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { init } from '../../lib/features/setup/cli/init/init.ts';
@@ -34,7 +34,7 @@ function daily(days: number, ...vmids: number[]): BackupSpec[] {
   );
 }
 
-/** The jobs of the cluster after an `init` with these flags, and what it has told and asked. */
+/** The jobs of the cluster after an `init` with these flags, and its output and prompts. */
 async function afterInit(
   t: TestContext,
   world: Partial<WorldSpec>,
@@ -60,7 +60,7 @@ async function afterInit(
   };
 }
 
-test('where no job is, one is made over all guests; uninstall --cluster leaves it', async (t) => {
+test('creates a job for all guests if none exists, and uninstall --cluster keeps it', async (t) => {
   const { context, jobs, root, passwordFile } = await afterInit(t, { jobs: [] });
   const [job] = jobs;
   assert.deepEqual(
@@ -128,7 +128,7 @@ test('the guest that serves the backup storage is neither backed up into itself 
   }
 });
 
-test('a job keeps only as many backups as fit, and leaves out a guest of which two do not', async (t) => {
+test('a job keeps only as many backups as fit, and excludes a guest if two of its backups do not fit', async (t) => {
   const world = (sizeMiB: number) => ({
     jobs: [],
     storages: storages({ sizeMiB }),
@@ -184,7 +184,7 @@ test('a few existing backups are protected, but only those that the job would pr
   );
 });
 
-test('backups for which no protection can be spared are named, and only a yes lets a job prune them', async (t) => {
+test('backups that cannot be protected are listed, and a job may prune them only after confirmation', async (t) => {
   const world = { jobs: [], backups: daily(7, 101) };
   const unasked = await afterInit(t, world);
   assert.deepEqual([unasked.jobs, await unasked.protections()], [[], []]);
@@ -197,7 +197,7 @@ test('backups for which no protection can be spared are named, and only a yes le
   assert.deepEqual([roomy.jobs.length, (await roomy.protections()).length], [1, 7]);
 });
 
-test('a job on a backup server prunes only if its storage says so, and then existing backups count', async (t) => {
+test('a job on a backup server prunes only if its storage sets a retention, and then existing backups count', async (t) => {
   const world = (nas: Partial<StorageSpec>) => ({
     jobs: [],
     backups: daily(7, 101),
@@ -233,7 +233,7 @@ for (const [what, params] of Object.entries({
     );
   });
 
-test('a job that leaves guests out is extended by them', async (t) => {
+test('extends a job with the guests that it does not cover', async (t) => {
   const nightly: BackupJobSpec = { id: 'nightly', storage: 'nas', schedule: '21:00', vmids: [101, 300] };
   const { jobs, asked } = await afterInit(t, { jobs: [nightly] }, { flags: {}, answers: ['', ''] });
   assert.deepEqual(asked, ['Make it?', 'Extend the job?']);
@@ -243,7 +243,7 @@ test('a job that leaves guests out is extended by them', async (t) => {
   );
 });
 
-test('what somebody has decided is only undone by a yes: an exception, a job that is off', async (t) => {
+test('--yes does not override an exclusion or a disabled job', async (t) => {
   const all: BackupJobSpec = { id: 'nightly', storage: 'nas', schedule: '21:00' };
   const excepted = await afterInit(t, { jobs: [{ ...all, exclude: [101, 105] }] });
   assert.deepEqual(excepted.jobs[0]?.excluded, [101, 105]);
@@ -261,7 +261,7 @@ test('what somebody has decided is only undone by a yes: an exception, a job tha
   assert.doesNotMatch(off.context.told, /backup job/);
 });
 
-test('a job that keeps one backup leaves the older ones of the guests that are added', async (t) => {
+test('adding guests to a job that keeps one backup protects their older backups', async (t) => {
   const strict = { ...NIGHTLY, prune: { 'keep-last': 1 } };
   const backups = [{ vmid: 101, storage: 'nas', ageSeconds: DAY_S }];
   const { jobs, root } = await afterInit(t, { jobs: [strict], backups });
@@ -269,7 +269,7 @@ test('a job that keeps one backup leaves the older ones of the guests that are a
   assert.equal((await root.backups('pve1', 'nas'))[0]?.protected, true);
 });
 
-test('a job elsewhere stays as it is, and gets a companion', async (t) => {
+test('a job for one node is unchanged, and a second job covers the other guests', async (t) => {
   const pve2: BackupJobSpec = { id: 'proxwarden', storage: 'nas', schedule: '21:00', node: 'pve2' };
   const { jobs } = await afterInit(t, { jobs: [pve2] });
   assert.deepEqual(
@@ -281,7 +281,7 @@ test('a job elsewhere stays as it is, and gets a companion', async (t) => {
   );
 });
 
-test('with a token, without --yes and in a dry run the command is named', async (t) => {
+test('prints the command instead of creating the job without --yes and in a dry run', async (t) => {
   const command = /pvesh create \/cluster\/backup --id proxwarden --all 1 --storage nas /;
   for (const flags of [{}, { yes: true, dryRun: true }]) {
     const { jobs, context } = await afterInit(t, { jobs: [] }, { flags });
@@ -290,7 +290,7 @@ test('with a token, without --yes and in a dry run the command is named', async 
   }
 });
 
-test('typed again, init offers the job that the first one was not allowed to make, also where no guest is new', async (t) => {
+test('a second init offers the job that the first did not create, even without new guests', async (t) => {
   const { root, sit, passwordFile } = await rootStage(t, (before) => ({
     ...before,
     jobs: [],
@@ -306,7 +306,7 @@ test('typed again, init offers the job that the first one was not allowed to mak
     ['proxwarden'],
   );
   assert.equal((await root.backups('pve1', 'nas'))[0]?.protected, true);
-  // Nothing is left to do but to watch.
+  // Only the service remains to be installed.
   await assert.rejects(
     init(sit('home', { passwordFile, yes: true })),
     (error) =>

@@ -10,7 +10,7 @@ import { installHoldCommand, removeHoldCommand } from '../../lib/model/cluster/b
 import { person } from './init-person.ts';
 import { rootStage } from './init-stage-root.ts';
 
-test('with a token alone the hold is a command to paste, which --yes neither asks about nor prints', async (t) => {
+test('without a root shell the boot hold is a command to paste, which --yes neither asks about nor prints', async (t) => {
   const { sit, passwordFile } = await rootStage(t);
   const first = sit('first', { passwordFile, yes: true });
   await init(first);

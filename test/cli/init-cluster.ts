@@ -27,7 +27,7 @@ export interface Cluster {
   readonly lab: Lab;
 }
 
-/** A cluster whose nodes each have a certificate of their own, as genuine ones do. */
+/** A cluster in which each node has a separate certificate, as in a real one. */
 export async function cluster(
   t: TestContext,
   change: (world: WorldSpec) => WorldSpec = (world) => world,

@@ -1,4 +1,4 @@
-/** Root's password is never repeated, wherever it is typed by mistake. */
+/** The root password is never printed, wherever it is entered by mistake. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { init } from '../../lib/features/setup/cli/init/init.ts';

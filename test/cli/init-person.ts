@@ -1,4 +1,4 @@
-/** Runs `init` in this process, with a person who answers its questions. */
+/** Runs `init` in this process, with scripted answers to its prompts. */
 import assert from 'node:assert/strict';
 import { setMaxListeners } from 'node:events';
 import { join } from 'node:path';
@@ -7,13 +7,13 @@ import type { InitContext, InitFlags } from '../../lib/features/setup/cli/init/t
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
 import { TOKEN } from './init-cluster.ts';
 
-/** Answers in order. One question too many makes the test fail. */
+/** Answers the prompts in order. An additional prompt fails the test. */
 export function person(...answers: (string | boolean)[]): Prompter & { readonly questions: string[] } {
   const questions: string[] = [];
   const next = (question: string): string | boolean => {
     questions.push(question);
     const answer = answers.shift();
-    assert.ok(answer !== undefined, `nobody expected: ${question}`);
+    assert.ok(answer !== undefined, `unexpected prompt: ${question}`);
     return answer;
   };
   return {

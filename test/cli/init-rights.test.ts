@@ -1,6 +1,6 @@
 /**
- * Tests how `init` makes its own user, roles, pool and token with root's password: what it makes and asks, and that it never
- * replaces anything.
+ * Tests how `init` creates its user, roles, pool and token with the root password: what it creates and asks, and that it
+ * never replaces anything.
  */
 import assert from 'node:assert/strict';
 import { chmodSync, chownSync, existsSync, mkdirSync, readFileSync, statSync } from 'node:fs';
@@ -23,7 +23,7 @@ import { rootStage } from './init-stage-root.ts';
 import { person } from './init-person.ts';
 
 for (const pve of [8, 9] as const)
-  test(`from root's password to a token that holds what is needed, and nothing else (${pve}.x)`, async (t) => {
+  test(`the root password yields a token with exactly the required privileges (${pve}.x)`, async (t) => {
     const { root, sit, tokenFile } = await rootStage(t, (world) => ({ ...world, pve }));
     const asker = person('not the password', ROOT, '');
     const context = sit('first', {}, asker);
@@ -39,7 +39,7 @@ for (const pve of [8, 9] as const)
     assert.deepEqual(
       shown.filter((line) => line.length > 80),
       [],
-      'what a right is for has to fit into a line (lib/model/cluster/roles.ts)',
+      'the purpose of a privilege must fit on one line (lib/model/cluster/roles.ts)',
     );
     assert.ok(text.includes(`token: file:${tokenFile}\n`));
     assert.equal(statSync(tokenFile).mode & 0o777, 0o600);
@@ -54,8 +54,7 @@ for (const pve of [8, 9] as const)
     const roles = await root.accounts.roles();
     for (const { role } of grants)
       if (!role.startsWith('PVE')) assert.deepEqual(roles.get(role), privilegesOf(role, pve === 8));
-    // 8.x has a single privilege for everything that a guest agent can do, so it is granted only in the pool of the test
-    // copies.
+    // 8.x has a single privilege for all guest agent commands, so it is granted only on the pool for test restores.
     const said = (name: string): boolean => context.told.includes(`    ${name} `);
     assert.deepEqual(
       ['VM.Monitor', 'VM.GuestAgent.Unrestricted', 'VM.GuestAgent.Audit'].map(said),
@@ -66,7 +65,7 @@ for (const pve of [8, 9] as const)
     assert.ok(!readFileSync(join(context.stateDir, 'made.json'), 'utf8').includes(secret));
   });
 
-test('no means that nothing is made, and a dry run makes nothing either', async (t) => {
+test('creates nothing if the operator declines, or in a dry run', async (t) => {
   const { root, sit, passwordFile, tokenFile } = await rootStage(t);
   await assert.rejects(
     init(sit('no', {}, person(ROOT, 'no'))),
@@ -78,7 +77,7 @@ test('no means that nothing is made, and a dry run makes nothing either', async 
   assert.deepEqual([await root.accounts.acl(), existsSync(tokenFile)], [[], false]);
 });
 
-test('a token is never replaced: its own file is used again, else a second one is made', async (t) => {
+test('reuses the token from its file or creates a second one, and never replaces a token', async (t) => {
   const { root, sit, passwordFile, tokenFile, folder } = await rootStage(t);
   await init(sit('first', { passwordFile }));
   const before = readFileSync(tokenFile, 'utf8');
@@ -91,7 +90,7 @@ test('a token is never replaced: its own file is used again, else a second one i
   assert.deepEqual(tokens, ['cli', 'cli-2']);
 });
 
-test('a role that is there already is shown with what it would get, and asked about', async (t) => {
+test('shows the privileges that an existing role would gain, and requires confirmation', async (t) => {
   const { root, sit, passwordFile } = await rootStage(t);
   await root.accounts.addRole('ProxWarden', ['VM.Audit', 'VM.Backup', 'VM.Console']);
   const alone = sit('alone', { passwordFile });
@@ -109,7 +108,7 @@ test('a role that is there already is shown with what it would get, and asked ab
   assert.equal(now?.join(' '), 'VM.Audit VM.Backup VM.Console VM.PowerMgmt VM.Config.Options VM.Allocate');
 });
 
-test('--rights gives the token in use what it lacks, and says when that is nothing', async (t) => {
+test('--rights grants the missing privileges to the token, or reports that none are missing', async (t) => {
   const { root, sit, passwordFile } = await rootStage(t);
   await init(sit('first', { passwordFile }));
   const again = (): Promise<string> => updateClusterPrivileges(sit('first', { passwordFile, yes: true }));
@@ -122,7 +121,7 @@ test('--rights gives the token in use what it lacks, and says when that is nothi
 });
 
 for (const pve of [8, 9] as const)
-  test(`run again, init offers nothing where nothing is missing (${pve}.x)`, async (t) => {
+  test(`a second init offers nothing if no privilege is missing (${pve}.x)`, async (t) => {
     const { sit, passwordFile } = await rootStage(t, (world) => ({ ...world, pve }));
     await init(sit('first', { passwordFile }));
     const again = sit('first', { endpoint: [], fingerprint: undefined }, person(''));
@@ -130,7 +129,7 @@ for (const pve of [8, 9] as const)
     assert.doesNotMatch(again.told, /lacks rights/);
   });
 
-test('run again, init offers what a newer version needs', async (t) => {
+test('a second init offers the privileges that a newer version needs', async (t) => {
   const { root, sit, passwordFile } = await rootStage(t);
   await init(sit('first', { passwordFile }));
   await root.accounts.revoke({ path: '/vms', role: 'ProxWarden', who: 'proxwarden@pve', propagate: true });
@@ -145,7 +144,7 @@ test('run again, init offers what a newer version needs', async (t) => {
   assert.match(again.told, /proxwarden@pve!cli has got them/);
 });
 
-test('where root has a second factor, the commands are named', async (t) => {
+test('refuses the password login if root has a second factor', async (t) => {
   const { sit, passwordFile } = await rootStage(t, (world) => ({
     ...world,
     users: (world.users ?? []).map((user) => ({ ...user, secondFactor: true })),
@@ -153,7 +152,7 @@ test('where root has a second factor, the commands are named', async (t) => {
   await assert.rejects(init(sit('first', { passwordFile })), /second factor/);
 });
 
-test('uninstall --cluster takes away what init has made, and only when nothing is left that needs it', async (t) => {
+test('uninstall --cluster removes nothing while something still needs the token', async (t) => {
   const { root, sit, passwordFile, tokenFile } = await rootStage(t, (world) => {
     const [first] = world.containers;
     assert.ok(first !== undefined);
@@ -190,7 +189,7 @@ test('uninstall --cluster takes away what init has made, and only when nothing i
   assert.equal((await root.accounts.users()).get('proxwarden@pve')?.length, 1);
 });
 
-test('a standby that has taken over does not hold up uninstall --cluster: it leaves the pool, and stays', async (t) => {
+test('uninstall --cluster removes a standby that has taken over from the pool, and keeps the guest', async (t) => {
   const vmid = 999_100_101;
   const { root, sit, passwordFile } = await rootStage(t, (world) => ({
     ...world,
@@ -222,7 +221,7 @@ test('a standby that has taken over does not hold up uninstall --cluster: it lea
   assert.equal((await root.guestDetail('pve1', vmid)).config.mounts.length, 1);
 });
 
-test('what was there before init stays after uninstall --cluster', async (t) => {
+test('uninstall --cluster keeps what existed before init', async (t) => {
   const { root, sit, passwordFile } = await rootStage(t);
   await root.accounts.addRole('ProxWardenSee', ['Sys.Audit']);
   const context = sit('first', { passwordFile, yes: true });
@@ -244,7 +243,7 @@ test('what was there before init stays after uninstall --cluster', async (t) => 
   await assert.rejects(uninstallFromCluster(leaving), /it is not noted in .* that init has made anything/);
 });
 
-test('root stays root, though the state belongs to somebody else', async (t) => {
+test('init keeps running as root when another user owns the state directory', async (t) => {
   if (process.geteuid?.() !== 0) return t.skip('only root can become another user');
   const { folder, sit, passwordFile, tokenFile } = await rootStage(t);
   const context = sit('first', { passwordFile });
@@ -259,7 +258,7 @@ test('root stays root, though the state belongs to somebody else', async (t) => 
   );
 });
 
-test('the commands for whoever types them make each role on 8.x, too, which refuses privileges of 9', () => {
+test('the printed commands also create each role on 8.x, which rejects the privileges of 9.x', () => {
   for (const again of [false, true]) {
     const lines = privilegeCommands('proxwarden@pve', ['nas'], again).filter((line) =>
       line.includes('--privs "'),

@@ -1,4 +1,4 @@
-/** The stage for `init` with root's password, in a cluster that has no token yet. */
+/** The setup for `init` with the root password, in a cluster that has no token yet. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';

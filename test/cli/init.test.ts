@@ -1,4 +1,4 @@
-/** Tests the decisions of `init`, in this process: whom it trusts, which endpoints and containers it lists, and what it never writes. */
+/** Tests the decisions of `init` in this process: which certificates it trusts, which endpoints and guests it lists, and what it never writes. */
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -44,7 +44,7 @@ test('one confirmation is enough: the trusted node knows the certificates of the
   assert.ok(told.replaceAll(/\s+/g, '').includes(pins['pve1'] ?? ''), told);
   const inventory = loadInventory(dir, { env: {} });
   const home = inventory.clusters['home'];
-  // pve3 is silent at the cluster's own address. It is listed, and recognised by its certificate when it comes back.
+  // pve3 does not respond at its cluster address. It is listed, and recognized by its certificate once it is online.
   assert.deepEqual(home?.endpoints, [endpoint('pve1'), endpoint('pve2'), `https://${at(202)}:8006`]);
   assert.deepEqual(home.tls, { kind: 'fingerprint', sha256: [pins['pve1'], pins['pve2'], pins['pve3']] });
   assert.match(result.text, /# confirmed by you, pve1\n.* # pve2\n.* # pve3\n/);
@@ -68,7 +68,7 @@ test('one confirmation is enough: the trusted node knows the certificates of the
   assert.ok(result.text.includes(`# Not listed: tcp:${at(60)}:2049, storage nas: connection refused`));
 });
 
-test('an endpoint that shows a certificate of no node is refused, and gets nothing', async (t) => {
+test('refuses an endpoint whose certificate belongs to no node, and sends it nothing', async (t) => {
   const { endpoint, pins } = await cluster(t);
   const stranger = await listener(t);
   const dir = tempFolder(t);
@@ -84,7 +84,7 @@ test('an endpoint that shows a certificate of no node is refused, and gets nothi
   assert.deepEqual(readdirSync(dir), []);
 });
 
-test('a certificate that is not confirmed, or not the given one, gets no byte of a request', async (t) => {
+test('sends nothing to an endpoint whose certificate is unconfirmed or does not match', async (t) => {
   const server = await listener(t);
   const dir = tempFolder(t);
   const endpoint = [server.endpoint];
@@ -108,7 +108,7 @@ test('a certificate that is not confirmed, or not the given one, gets no byte of
   assert.deepEqual(readdirSync(dir), []);
 });
 
-test('a wrong token, one that sees nothing, and a literal one', async (t) => {
+test('refuses a literal, missing or wrong token', async (t) => {
   const { endpoint, pins } = await cluster(t);
   const dir = tempFolder(t);
   const flags = { endpoint: [endpoint('pve1')], fingerprint: pins['pve1'] };
@@ -122,7 +122,7 @@ test('a wrong token, one that sees nothing, and a literal one', async (t) => {
   assert.deepEqual(readdirSync(dir), []);
 });
 
-test('a typed token goes to a file of its own, outside of the inventory', async (t) => {
+test('a token entered at the prompt is stored in a separate file outside the inventory', async (t) => {
   const { endpoint, pins } = await cluster(t);
   const home = tempFolder(t);
   const flags = { endpoint: [endpoint('pve1')], fingerprint: pins['pve1'], token: undefined };
@@ -138,13 +138,13 @@ test('a typed token goes to a file of its own, outside of the inventory', async 
   );
   assert.equal(readFileSync(join(home, 'taken'), 'utf8'), 'mine');
   assert.deepEqual(readdirSync(home), ['taken']);
-  // The file is from an earlier try.
+  // The file is from an earlier attempt.
   writeFileSync(join(home, 'same'), `${TOKEN}\n`, { mode: 0o600 });
   const { result } = await run(first, flags, person(TOKEN, join(home, 'same')));
   assert.deepEqual([result.tokenFile, result.draft.token], [null, `file:${join(home, 'same')}`]);
 });
 
-test('the file of the token is found where it was typed, and a slip is asked again', async (t) => {
+test('resolves the token file against the working directory, and prompts again after a typo', async (t) => {
   const { endpoint, pins } = await cluster(t);
   const home = tempFolder(t);
   writeFileSync(join(home, 'token'), TOKEN, { mode: 0o600 });
@@ -158,7 +158,7 @@ test('the file of the token is found where it was typed, and a slip is asked aga
   assert.equal(pasted.result.draft.token, `file:${join(home, 'token')}`);
 });
 
-test('it never overwrites, and does not write about a cluster twice', async (t) => {
+test('never overwrites a file, and never describes a cluster twice', async (t) => {
   const { endpoint, pins } = await cluster(t);
   const flags = { endpoint: [endpoint('pve1')], fingerprint: pins['pve1'] };
   const broken = tempFolder(t);
@@ -192,7 +192,7 @@ test('it never overwrites, and does not write about a cluster twice', async (t) 
   await assert.rejects(run(link, { ...flags, cluster: 'home' }), InputError);
 });
 
-test('a stand-alone node, 9.x, and a choice among storages', async (t) => {
+test('sets up a stand-alone node on 9.x, and prompts for one of several backup storages', async (t) => {
   const { endpoint, pins } = await cluster(t, (world) => ({
     ...world,
     cluster: null,
@@ -216,7 +216,7 @@ test('a stand-alone node, 9.x, and a choice among storages', async (t) => {
   );
 });
 
-test('virtual machines get checks that fit, and remarks on what a restore can not bring back', async (t) => {
+test('VMs get suitable checks, and comments on what a restore cannot recover', async (t) => {
   const { endpoint, pins } = await cluster(t, (world) => {
     const at = (host: number): string => (world.nodes[0]?.ip ?? '').replace(/\d+$/, String(host));
     const vm = { node: 'pve1', onboot: true, running: true, memoryMiB: 512, diskMiB: 64, storage: 'local' };
@@ -258,13 +258,13 @@ test('virtual machines get checks that fit, and remarks on what a restore can no
   assert.match(result.text, /known to its guest agent alone, which says nothing \(it has none\):/);
 });
 
-test('of a cluster that it knows it adds the new containers, in a file of their own, and asks nothing', async (t) => {
+test('adds the new guests of a known cluster in a separate file', async (t) => {
   const { endpoint, pins } = await cluster(t);
   const dir = join(tempFolder(t), 'inventory');
   const flags = { endpoint: [endpoint('pve1')], fingerprint: pins['pve1'] };
   const first = await run(dir, flags);
   const whole = readFileSync(first.result.file, 'utf8');
-  // Removes db, so that it looks like a container that was made later.
+  // Removes db, so that it looks like a container that was created later.
   const without = whole.replace(/\n {2}# db on [^]*?(?=\n\n {2}#)/, '');
   assert.notEqual(without, whole);
   writeFileSync(first.result.file, without);

@@ -4,7 +4,7 @@ import { parseEndTime } from '../../lib/cli/arguments/end-time.ts';
 import { operatorName } from '../../lib/cli/user-name.ts';
 import { HOUR, MINUTE, NOW } from '../decide/parts.ts';
 
-test('no flag: no end', () => assert.equal(parseEndTime({}, NOW), null));
+test('there is no end time without a flag', () => assert.equal(parseEndTime({}, NOW), null));
 
 const good: readonly (readonly [Parameters<typeof parseEndTime>[0], number])[] = [
   [{ for: '90m' }, NOW + 90 * MINUTE],
@@ -15,7 +15,7 @@ const good: readonly (readonly [Parameters<typeof parseEndTime>[0], number])[] =
 for (const [flags, end] of good)
   test(JSON.stringify(flags), () => assert.equal(parseEndTime(flags, NOW), end));
 
-test('a time of day is the next one, by this machine’s clock', () => {
+test('a time of day means its next occurrence in local time', () => {
   const now = new Date(2026, 10, 22, 12, 0, 0).getTime();
   assert.equal(parseEndTime({ until: '13:30' }, now), new Date(2026, 10, 22, 13, 30).getTime());
   assert.equal(parseEndTime({ until: '6:00' }, now), new Date(2026, 10, 23, 6, 0).getTime());
@@ -34,7 +34,7 @@ const bad: readonly (readonly [Parameters<typeof parseEndTime>[0], RegExp])[] = 
 for (const [flags, message] of bad)
   test(`refused: ${JSON.stringify(flags)}`, () => assert.throws(() => parseEndTime(flags, NOW), { message }));
 
-test('who types is who is behind sudo, when that is a name', () => {
+test('the operator is SUDO_USER if that is a valid name', () => {
   assert.equal(operatorName({ SUDO_USER: 'anna' }), 'anna');
   assert.notEqual(operatorName({ SUDO_USER: 'a b\n' }), 'a b\n');
   assert.equal(operatorName({}), operatorName({ SUDO_USER: '' }));

@@ -1,4 +1,4 @@
-/** Tests files that people name: they are written whole, to the right place, and stay readable for those who could read them before. */
+/** Output files are written atomically, to the named path, and keep their permissions. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import {
@@ -20,7 +20,7 @@ import { writeOutputFile } from '../../lib/cli/terminal/output-file.ts';
 import { createFile } from '../../lib/util/write-file.ts';
 import { mountTmpfs, scratchFolder } from '../scratch.ts';
 
-const notRoot = process.getuid?.() === 0 ? false : 'this is not root';
+const notRoot = process.getuid?.() === 0 ? false : 'requires root';
 
 function folder(t: TestContext): string {
   const dir = scratchFolder('out');
@@ -31,7 +31,7 @@ function folder(t: TestContext): string {
 const write = (file: string, text = 'new'): void => writeOutputFile(file, text, 'name another file');
 const modeOf = (file: string): number => statSync(file).mode & 0o777;
 
-test('it is replaced in one step, and left alone where it can’t be', (t) => {
+test('replaces a file atomically, and leaves nothing behind on failure', (t) => {
   const dir = folder(t);
   const file = join(dir, 'x.prom');
   write(file, 'old');
@@ -48,7 +48,7 @@ test('it is replaced in one step, and left alone where it can’t be', (t) => {
   assert.deepEqual(readdirSync(dir), ['folder', 'x.prom']);
 });
 
-test('a link that was planted in its place, or where a temp file might be, is not followed', (t) => {
+test('does not follow a symlink at the path of the file or of its temporary file', (t) => {
   const dir = folder(t);
   const [file, theirs] = [join(dir, 'report.html'), join(dir, 'theirs')];
   writeFileSync(theirs, 'theirs');
@@ -59,7 +59,7 @@ test('a link that was planted in its place, or where a temp file might be, is no
   assert.ok(lstatSync(file).isFile());
 });
 
-test('devices and pipes stay what they are, and are not waited for', (t) => {
+test('refuses devices and pipes without blocking', (t) => {
   const dir = folder(t);
   const [pipe, link] = [join(dir, 'pipe'), join(dir, 'stdout')];
   assert.equal(spawnSync('mkfifo', [pipe]).status, 0);
@@ -70,7 +70,7 @@ test('devices and pipes stay what they are, and are not waited for', (t) => {
   assert.deepEqual(readdirSync(dir), ['pipe', 'stdout']);
 });
 
-test('a new file is for whom the umask says; one that was there stays for whom it was', (t) => {
+test('a new file follows the umask, and an existing file keeps its mode', (t) => {
   const dir = folder(t);
   const file = join(dir, 'report.html');
   const umask = process.umask(0o027);
@@ -84,7 +84,7 @@ test('a new file is for whom the umask says; one that was there stays for whom i
   }
 });
 
-test('root leaves a file to its owner, but not one that a stranger has put there', { skip: notRoot }, (t) => {
+test('root keeps the owner of a file only if it also owns the directory', { skip: notRoot }, (t) => {
   const dir = folder(t);
   const file = join(dir, 'home.yaml');
   write(file);
@@ -98,7 +98,7 @@ test('root leaves a file to its owner, but not one that a stranger has put there
   assert.deepEqual([statSync(file).uid, modeOf(file) & 0o022], [0, 0]);
 });
 
-test('a new file is there whole or not at all, and never over another', (t) => {
+test('a new file is created completely or not at all, and never overwrites another', (t) => {
   const disk = mountTmpfs(t, 'size=64k');
   if ('why' in disk) return t.skip(disk.why);
   const file = join(disk.dir, 'home.yaml');

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { colorize, supportsColor } from '../../lib/cli/terminal/color.ts';
 
-test('words of trouble are coloured, in tables, gates and messages; what is well and JSON stay as they are', () => {
+test('colors problem words in tables, preconditions and messages, but not healthy states or JSON', () => {
   assert.equal(colorize('dns  unhealthy  3/3'), 'dns  \u001B[31munhealthy\u001B[39m  3/3');
   assert.equal(colorize('  FAIL  quorum'), '  \u001B[31mFAIL\u001B[39m  quorum');
   assert.equal(colorize('warning: x'), '\u001B[33mwarning:\u001B[39m x');
@@ -10,7 +10,7 @@ test('words of trouble are coloured, in tables, gates and messages; what is well
     assert.equal(colorize(text), text);
 });
 
-test('only a terminal gets colours, and none that asks for none', () => {
+test('uses colors only on a terminal, and respects NO_COLOR and TERM=dumb', () => {
   assert.deepEqual(
     [
       supportsColor({ isTTY: true }, {}),

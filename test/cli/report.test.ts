@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { inProcess } from '../e2e/in-process.ts';
 import { tempFolder } from '../observe/probe-helpers.ts';
 
-test('events that can’t be read are told, and cost the report only its outages', async (t) => {
+test('an unreadable event log causes a warning, and the report only lacks its outages', async (t) => {
   const state = tempFolder(t);
   mkdirSync(join(state, 'events.ndjson'));
   const inventory = resolve('inventory/example');

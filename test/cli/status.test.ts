@@ -12,7 +12,7 @@ import { inProcess } from '../e2e/in-process.ts';
 import { tempFolder } from '../observe/probe-helpers.ts';
 import { draftOperation } from '../state/fixtures.ts';
 
-test('status does not call healthy what nobody has looked at for minutes', async (t) => {
+test('status warns and exits with 5 if the last run was minutes ago', async (t) => {
   const state = tempFolder(t);
   const inventory = resolve('inventory/example');
   const status = async (minutes: number) => {
@@ -23,14 +23,14 @@ test('status does not call healthy what nobody has looked at for minutes', async
   };
   const fresh = await status(1);
   assert.deepEqual([fresh.code, fresh.stderr], [0, '']);
-  // `check` has just looked, but the verdicts are still those of the last run.
+  // `check` has just polled, but the health is still that of the last run.
   writeObservation(state, { ...world().observation, at: systemClock.now() });
   const stale = await status(12);
   assert.equal(stale.code, 5);
   assert.match(stale.stderr, /warning: no run has looked for 12 min, .*`proxwarden check` looks now/);
 });
 
-test('before the first run it says that nothing has looked yet, and what to type', async (t) => {
+test('before the first run, status reports that and names the command to run', async (t) => {
   const args = ['--state', tempFolder(t), '--inventory', resolve('inventory/example')];
   const { code, stdout } = await inProcess(['status', ...args]);
   assert.equal(code, 0);
@@ -38,7 +38,7 @@ test('before the first run it says that nothing has looked yet, and what to type
   assert.doesNotMatch(stdout, /can’t be seen/);
 });
 
-test('an error needs a person, until an operation is at work on that container', async (t) => {
+test('the error state requires action until an operation is running for that guest', async (t) => {
   const state = tempFolder(t);
   const args = ['status', '--state', state, '--inventory', resolve('inventory/example')];
   const now = systemClock.now();
@@ -57,7 +57,7 @@ test('an error needs a person, until an operation is at work on that container',
   assert.equal((await inProcess(args)).code, 0);
 });
 
-test('where there is no guest yet, nobody is told that the timer has stopped', async (t) => {
+test('status does not warn about the timer if the inventory has no guests', async (t) => {
   const [state, inventory] = [tempFolder(t), tempFolder(t)];
   const api = "api: { endpoints: ['https://127.0.0.1:1'], token: env:TOKEN, tls: { insecure: true } }";
   writeFileSync(join(inventory, 'home.yaml'), `cluster: home\n${api}\ncontainers: {}\n`);

@@ -1,4 +1,4 @@
-/** Tests the end of a week of watching: one message, and the command that lets ProxWarden act. */
+/** Tests the end of the trial week: one notification, and the command that enables automatic failover. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -54,7 +54,7 @@ containers:
     checks: [{ tcp: "10.0.0.103:80" }]
 `;
 
-test('auto: true goes into an entry, and nothing else in the file changes', () => {
+test('adds auto: true to an entry, and changes nothing else in the file', () => {
   const web = withAutoEnabled(YAML, 'web') ?? '';
   assert.equal(web.replace('    failover: { auto: true }\n', ''), YAML);
   const db = withAutoEnabled(YAML, 'db') ?? '';
@@ -65,7 +65,7 @@ test('auto: true goes into an entry, and nothing else in the file changes', () =
   assert.equal(withAutoEnabled(YAML, 'nobody'), null);
 });
 
-test('it is told once, after a week; the command writes what has passed a test, and no more', async (t) => {
+test('notifies once after a week, and init --auto enables only guests that passed a test restore', async (t) => {
   const folder = tempFolder(t);
   const dir = join(folder, 'inventory');
   mkdirSync(dir);

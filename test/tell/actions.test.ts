@@ -35,7 +35,7 @@ const other = <E extends { operation: string; container: string }>(event: E): E 
   container: 'web',
 });
 
-test('the lines of an operation are a group, and two that run at the same time take turns', async () => {
+test('groups the lines of each operation, and alternates between concurrent operations', async () => {
   assert.deepEqual(
     await log([
       EVENTS['operation-started'],
@@ -63,7 +63,7 @@ test('the lines of an operation are a group, and two that run at the same time t
   );
 });
 
-test('what needs somebody is an annotation, and nothing else is', async () => {
+test('only events that need attention become annotations', async () => {
   const commands = async (event: Event): Promise<string[]> =>
     (await log([event]))
       .filter((line) => /^::(?:error|warning|notice)/.test(line))
@@ -79,7 +79,7 @@ test('what needs somebody is an annotation, and nothing else is', async () => {
   });
 });
 
-test('a stranger’s words are no command: neither in an annotation nor in a line', async () => {
+test('untrusted text cannot inject a workflow command into an annotation or a line', async () => {
   const lines = await log([{ ...EVENTS.note, text: '100 %\r\n::error::done, it: fine' }]);
   assert.equal(lines.at(-1), '::warning title=dns::100 %25%0D%0A::error::done, it: fine');
   assert.equal(
@@ -88,11 +88,11 @@ test('a stranger’s words are no command: neither in an annotation nor in a lin
   );
 });
 
-test('with --json there are events and nothing else', async () => {
+test('--json prints only events', async () => {
   for (const line of await log([EVENTS['operation-started'], EVENTS['step-failed']], true)) JSON.parse(line);
 });
 
-test('the commands themselves: only where GITHUB_ACTIONS says so, and of what is printed nothing is taken for one', async () => {
+test('workflow commands are printed only if GITHUB_ACTIONS is set', async () => {
   const ran = async (env: Record<string, string>): Promise<string> => {
     let text = '';
     const write = (line: string): void => void (text += `${line}\n`);

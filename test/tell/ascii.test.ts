@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isUtf8, toAscii } from '../../lib/tell/formats/ascii.ts';
 
-test('what we write has its nearest ASCII, and the words of others a question mark per character', () => {
+test('replaces our own symbols with ASCII, and any other character with a question mark', () => {
   assert.equal(toAscii('“a” → b… – it’s 7 %, ✔'), '"a" -> b... - it\'s 7 %, v');
   assert.equal(toAscii('Zürich 🚀'), 'Z?rich ?');
 });
 
-test('the first locale that is set says whether it is UTF-8; none says nothing', () => {
+test('the first locale variable that is set decides on UTF-8, which is the default', () => {
   assert.deepEqual(
     [
       {},

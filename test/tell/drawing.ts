@@ -11,7 +11,7 @@ interface Story {
   readonly events: readonly Event[];
   readonly columns: number;
   readonly ascii: boolean;
-  /** How long the drawing stays on the screen. Its cost is printed on stderr, in ms of processor time. */
+  /** How long the drawing stays on the screen. Its cost is printed on stderr, in ms of CPU time. */
   readonly staysMs?: number;
 }
 

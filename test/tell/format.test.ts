@@ -8,7 +8,7 @@ import { dueWorld, world } from '../decide/world.ts';
 import { EVENTS, IDLE } from './events.ts';
 import { fc } from '../seeded.ts';
 
-test('one line per event', () => {
+test('formats each event as one line', () => {
   const lines = Object.fromEntries(
     Object.values(EVENTS)
       .filter((e) => e.kind !== 'decision')
@@ -37,7 +37,7 @@ test('a failover is explained in full, anything else in one sentence', () => {
   assert.match(formatEvent(IDLE) ?? '', /^dns: nothing to do: [^\n]+$/);
 });
 
-test('what is blocked says the way out in its one sentence', () => {
+test('a blocked decision includes the fix in its sentence', () => {
   const decision = dueWorld()
     .entry('dns', { failover: { auto: false } })
     .decides();
@@ -47,7 +47,7 @@ test('what is blocked says the way out in its one sentence', () => {
   );
 });
 
-test('an explanation shows every gate, what failed, and what would flip it', () => {
+test('an explanation shows every precondition, which one failed, and the fix', () => {
   const lines = explainDecision(
     dueWorld()
       .entry('dns', { failover: { auto: false } })
@@ -66,7 +66,7 @@ test('an explanation shows every gate, what failed, and what would flip it', () 
   assert.ok(explainDecision(full).some((l) => /^ {2}not {3}home\/pve2: storage local is not there/.test(l)));
 });
 
-test('bars', () => {
+test('draws progress bars', () => {
   assert.deepEqual([0, 50, 100].map(bar), [
     `[${'-'.repeat(20)}]   0% `,
     `[${'#'.repeat(10)}${'-'.repeat(10)}]  50% `,
@@ -78,7 +78,7 @@ test('bars', () => {
   );
 });
 
-test('transitions are kept, single probes and steps are not', () => {
+test('the event log keeps transitions, but not single checks or steps', () => {
   const kept = Object.values(EVENTS).filter(isTransition);
   assert.deepEqual(kept.map((e) => e.kind).toSorted(), [
     'availability',
@@ -98,7 +98,7 @@ test('transitions are kept, single probes and steps are not', () => {
   assert.equal(isTransition({ kind: 'decision', decision: waiting, repeated: false }), false);
 });
 
-test('a table: columns aligned, no blanks at the ends, no word cut', () => {
+test('a table aligns its columns, has no trailing spaces, and cuts no word', () => {
   const text = table(
     ['NAME', 'V'],
     [
@@ -111,7 +111,7 @@ test('a table: columns aligned, no blanks at the ends, no word cut', () => {
   assert.equal(table(['A', 'B'], [['x']]), 'A  B\nx');
 });
 
-test('a table that is too wide loses what matters least, then breaks its text or puts it below', () => {
+test('a table that is too wide drops optional columns, then wraps its text or puts it below the row', () => {
   const long = 'a reason that takes more room than there is on this line';
   const rows = [['dns', 'op-20261122T201647-a1b2c3', '12 ms', long]];
   const at = (width: number): string[] =>
@@ -131,7 +131,7 @@ test('a table that is too wide loses what matters least, then breaks its text or
   ]);
 });
 
-test('breaking lines loses no word, and respects the width where words allow it', () => {
+test('wrapping loses no word, and respects the width where the words allow it', () => {
   const words = fc.array(fc.stringMatching(/^[a-z]{1,12}$/), { minLength: 1, maxLength: 30 });
   fc.assert(
     fc.property(words, fc.integer({ min: 20, max: 60 }), (list, columns) => {
@@ -147,7 +147,7 @@ test('breaking lines loses no word, and respects the width where words allow it'
   );
 });
 
-test('a short line stays as it is, blanks and all; a single long word is not cut', () => {
+test('wrapping leaves a short line unchanged, and does not cut a long word', () => {
   assert.equal(wrapLines('a   b\n  c', 40), 'a   b\n  c');
   assert.equal(wrapLines('x'.repeat(50), 20), 'x'.repeat(50));
 });
@@ -156,7 +156,7 @@ test('a command stays on one line, so that it can be copied', () => {
   const text = '  → look at it, then type `proxwarden fence confirm pve1`';
   const broken = '  → look at it, then type\n      `proxwarden fence confirm pve1`';
   assert.equal(wrapLines(text, 50), broken);
-  // The terminal breaks a command that is longer than itself; other lines are broken by us.
+  // On a terminal, a command that is too long is left for the terminal to wrap.
   assert.equal(wrapLines(text, 30, true), '  → look at it, then type\n      `proxwarden fence confirm pve1`');
   assert.ok(
     wrapLines(text, 30)

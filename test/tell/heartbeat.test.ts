@@ -17,7 +17,7 @@ import { tokenSecret } from '../secrets.ts';
 
 type Request = { readonly method: string; readonly url: string; readonly body: string };
 
-/** A monitor that answers `OK`, or the result of `answer`. */
+/** A monitor that responds with `OK`, or with the result of `answer`. */
 async function monitor(
   t: TestContext,
   answer: (asked: Request) => { readonly status?: number; readonly text?: string } = () => ({}),
@@ -42,7 +42,7 @@ function folderFor(t: TestContext): string {
   return folder;
 }
 
-/** Runs that end on request: `end` returns the messages of a run about the heartbeat. Each run is a process of its own. */
+/** Runs that end on request: `end` returns the run's warning about the heartbeat. Each run acts as a separate process. */
 function runs(
   t: TestContext,
   url: string,
@@ -65,7 +65,7 @@ function runs(
   };
 }
 
-test('the end of a run is told, with the end of its log', async (t) => {
+test('sends the result of a run with the end of its log', async (t) => {
   const { url, heard } = await monitor(t);
   for (const code of [EXIT.ok, EXIT.unhealthy, EXIT.blocked, EXIT.failed, EXIT.usage, EXIT.inconclusive])
     assert.equal(await runs(t, `${url}/`).end(code, 'x'.repeat(20_000), 'last line'), null);
@@ -76,7 +76,7 @@ test('the end of a run is told, with the end of its log', async (t) => {
   assert.ok(heard.every((line) => line.length < 10_100));
 });
 
-test('runs every ten seconds are told once a minute, a change at once, and never more than four a minute', async (t) => {
+test('with a run every ten seconds, sends once a minute, a change at once, and at most four a minute', async (t) => {
   const { url, heard } = await monitor(t);
   const { end, pass } = runs(t, url);
   const told = async (codes: readonly ExitCode[]): Promise<string> => {
@@ -93,12 +93,12 @@ test('runs every ten seconds are told once a minute, a change at once, and never
   const { ok, failed } = EXIT;
   assert.equal(await told(Array<ExitCode>(12).fill(ok)), 'o----o----o-');
   assert.equal(await told([failed, failed, ok, failed, failed, failed]), 'f-of--');
-  // The state goes up and down, and the last one is sent as soon as the limit allows.
+  // The result flaps, and the last one is sent as soon as the limit allows.
   pass(60);
   assert.equal(await told([ok, failed, ok, failed, ok, ok, ok]), 'ofof--o');
 });
 
-test('runs of cron are told each, also when one took longer', async (t) => {
+test('sends a heartbeat for each cron run, even if the interval varies', async (t) => {
   const { url, heard } = await monitor(t);
   const { end, pass } = runs(t, url);
   for (const seconds of [60, 52, 65, 60]) {
@@ -108,7 +108,7 @@ test('runs of cron are told each, also when one took longer', async (t) => {
   assert.equal(heard.length, 4);
 });
 
-test('the address of a check by its slug: the word belongs into the path, not behind the question mark', async (t) => {
+test('appends /fail to the path of a slug URL, not to its query', async (t) => {
   const { url, heard } = await monitor(t);
   const { end } = runs(t, `${url}/nightly?create=1`);
   assert.equal(await end(EXIT.failed, 'why'), null);
@@ -116,7 +116,7 @@ test('the address of a check by its slug: the word belongs into the path, not be
   assert.deepEqual(heard, ['POST /ping/abc/nightly/fail?create=1 why', 'POST /ping/abc/nightly?create=1']);
 });
 
-test("Uptime Kuma's push monitor hears up or down, as it is copied from there, by GET", async (t) => {
+test('sends up or down by GET to an Uptime Kuma push URL', async (t) => {
   // Before 2.0 it accepts no other method.
   const { url, heard } = await monitor(t, ({ method }) =>
     method === 'GET' ? { text: '{"ok":true}' } : { status: 404 },
@@ -136,13 +136,13 @@ test("Uptime Kuma's push monitor hears up or down, as it is copied from there, b
   ]);
 });
 
-test('a run that found the lock taken says nothing of how that one ends', async (t) => {
+test('a run that found the lock taken sends no heartbeat', async (t) => {
   const { url, heard } = await monitor(t);
   assert.equal(await runs(t, url).end(EXIT.locked), null);
   assert.deepEqual(heard, []);
 });
 
-test('no secret leaves with the log', async (t) => {
+test('masks secrets in the log that is sent', async (t) => {
   const { url, heard } = await monitor(t);
   const secret = tokenSecret();
   registerSecret(secret);
@@ -150,7 +150,7 @@ test('no secret leaves with the log', async (t) => {
   assert.deepEqual(heard, ['POST /ping/abc the token is ***']);
 });
 
-test('services that answer 200 to everything say in the text whether anybody heard; it is told again', async (t) => {
+test('detects a rejection in the body of a 200 response, and sends again', async (t) => {
   let text = '';
   const { url, heard } = await monitor(t, () => ({ text }));
   const { end, pass } = runs(t, url);
@@ -173,7 +173,7 @@ test('services that answer 200 to everything say in the text whether anybody hea
   assert.equal(heard.length, 4);
 });
 
-test('whatever the monitor does, the run ends, and says it', async (t) => {
+test('a failing monitor causes a warning, and does not block the run', async (t) => {
   const broken = await monitor(t, () => ({ status: 500 }));
   const silent = await rawServer(t, (socket) => void socket.resume());
   const runtime = systemRuntime({});
@@ -197,7 +197,7 @@ test('whatever the monitor does, the run ends, and says it', async (t) => {
   assert.match((await missing.end()) ?? '', /environment variable NO_SUCH/);
 });
 
-test('a monitor in the house, whose certificate the inventory names', async (t) => {
+test('accepts a self-hosted monitor whose certificate the inventory pins', async (t) => {
   const id = await identity();
   let heard = 0;
   const server = createHttps(id, (_, response) => void ((heard += 1), response.end('OK')));
@@ -214,7 +214,7 @@ test('a monitor in the house, whose certificate the inventory names', async (t) 
   assert.equal(heard, 1);
 });
 
-test('a folder that can\u2019t be written silences nothing', async (t) => {
+test('sends the heartbeat even if the state directory is not writable', async (t) => {
   const { url, heard } = await monitor(t);
   const heartbeat = createHeartbeat({
     listener: { kind: 'url', url },

@@ -39,7 +39,7 @@ function moved(more: Partial<Operation> = {}): Operation {
   };
 }
 
-test('an operation says how long the outage was and what was lost, and each step its time', () => {
+test('an operation shows the downtime, the data loss and the duration of each step', () => {
   const [row] = historyOf([moved()]);
   assert.ok(row !== undefined);
   assert.deepEqual([row.outageMs, row.lostMs], [5 * MINUTE, 4 * 60 * MINUTE]);
@@ -60,7 +60,7 @@ test('an operation says how long the outage was and what was lost, and each step
   );
 });
 
-test('newest first; what has not ended, failed, or moved nothing claims no outage and no loss', () => {
+test('lists the newest first, and shows no downtime for running, failed or backup operations', () => {
   const rows = historyOf([
     moved({ id: 'a', createdAt: T }),
     moved({ id: 'b', createdAt: T + MINUTE, status: 'running', endedAt: null }),
@@ -79,7 +79,7 @@ test('newest first; what has not ended, failed, or moved nothing claims no outag
   assert.match(historyDetail(rows[2] ?? rows[0] ?? assert.fail()).join('\n'), /running, not ended/);
 });
 
-test('a planned move was down from its stop on; what was called off moved nothing', () => {
+test('the downtime of a planned move starts at its stop, and a canceled move has no destination', () => {
   const draft = moved({ kind: 'failover' });
   const stop = { name: 'stop source', status: 'done', startedAt: T + 4 * MINUTE, endedAt: null } as const;
   const planned = moved({

@@ -5,7 +5,7 @@ import { hoursOf, withRun } from '../../lib/state/hours.ts';
 const NINE = Date.UTC(2026, 10, 30, 9, 58);
 const MINUTE = 60_000;
 
-test('runs are counted by the hour, with the time that the healthy ones took', () => {
+test('counts runs per hour, with the latency of the healthy ones', () => {
   let text = '';
   text = withRun(text, NINE, true, 3.04);
   text = withRun(text, NINE + MINUTE, false, null);
@@ -19,7 +19,7 @@ test('runs are counted by the hour, with the time that the healthy ones took', (
   ]);
 });
 
-test('a whole day takes few bytes, and what is not an hour is passed over', () => {
+test('a whole day takes few bytes, and invalid entries are ignored', () => {
   let text = '';
   for (let n = 0; n < 1440; n += 1) text = withRun(text, NINE + n * MINUTE, true, 3);
   assert.ok(text.length < 24 * 16, text);

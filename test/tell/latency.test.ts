@@ -9,7 +9,7 @@ function counted(times: readonly number[]): Record<string, number> {
   return found;
 }
 
-test('a percentile is right within a tenth, from a tenth of a millisecond to a minute', () => {
+test('percentiles are accurate to 10% from 0.1 ms to one minute', () => {
   const random = numbers(1);
   for (let round = 0; round < 50; round += 1) {
     const times = Array.from({ length: 200 }, () => 0.1 * 600_000 ** random());
@@ -22,7 +22,7 @@ test('a percentile is right within a tenth, from a tenth of a millisecond to a m
   }
 });
 
-test('two days together are as one; of nothing there is no percentile', () => {
+test('histograms can be added, and an empty one has no percentile', () => {
   const [a, b] = [
     [1, 2, 3],
     [100, 200, 300, 400],
@@ -32,7 +32,7 @@ test('two days together are as one; of nothing there is no percentile', () => {
   assert.equal(bucketOf(0), '0');
 });
 
-test('a day of a service takes few buckets, however its answers vary', () => {
+test('a day of latencies takes few buckets, however much they vary', () => {
   const random = numbers(2);
   const buckets = Object.keys(counted(Array.from({ length: 1440 }, () => 60_000 * random())));
   assert.ok(buckets.length < 100, `${buckets.length}`);

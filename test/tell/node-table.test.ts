@@ -12,7 +12,7 @@ import {
 import { HOUR, copyOf, MINUTE, NOW } from '../decide/parts.ts';
 import { world, type World } from '../decide/world.ts';
 
-/** A controller can always switch on, too. */
+/** A management controller can also power a node on. */
 const SWITCH: FenceConfig = {
   driver: 'agent',
   agent: 'fence_ipmilan',
@@ -31,18 +31,18 @@ function pve1(w: World): NodeRow {
   return rows(w).find(({ node }) => node === 'pve1') ?? assert.fail('pve1 has no row');
 }
 
-/** Sets the results of the daily look. */
+/** Sets the results of the daily check. */
 function ahead(fates: Readonly<Record<string, NodeFailureOutcome>>): (w: { readonly state: State }) => void {
   return ({ state }) => void (state.ahead = { at: NOW - HOUR, found: [], ifNodeDies: { ...fates } });
 }
 
-/** The fence switched pve1 off three hours ago. */
+/** pve1 was fenced three hours ago. */
 function switchedOff(w: World): void {
   w.state.fenced['home/pve1'] = { at: THREE_HOURS_AGO, othersOnline: ['pve2'], offAt: THREE_HOURS_AGO };
   w.state.lastSeenOnline['home/pve1'] = THREE_HOURS_AGO - 3 * MINUTE;
 }
 
-test('a node that is well: what runs there, and what would become of it', () => {
+test('an online node shows its guests, and what happens to them if it fails', () => {
   const w = world()
     .has({ name: 'db', vmid: 103 })
     .has({ name: 'wiki', vmid: 104, mode: 'observe' })
@@ -70,22 +70,22 @@ test('a node that is well: what runs there, and what would become of it', () => 
 
 const off = world().dies('pve1').but(switchedOff);
 const details: readonly (readonly [string, string, World])[] = [
-  ['nothing looked at yet', 'it runs dns', world()],
+  ['before the first daily check', 'it runs dns', world()],
   [
-    'a container that is newer than the last look',
+    'a guest that was added after the last daily check',
     'if it dies: dns moves by itself; web has not been looked at yet',
     world()
       .has({ name: 'web', vmid: 102 })
       .but(ahead({ dns: 'automatic' })),
   ],
   [
-    'a pause since then',
+    'a pause since the last daily check',
     'if it dies: dns waits for you (`proxwarden doctor` says why)',
     world()
       .but(ahead({ dns: 'automatic' }))
       .but((w) => (w.state.paused = { since: NOW, until: null, by: 'anna', reason: '' })),
   ],
-  ['a death', 'dns was there', world().dies('pve1')],
+  ['a failed node', 'dns was there', world().dies('pve1')],
   [
     'a plug that can only switch off',
     'switched off by ProxWarden 3 h ago (09:00): give it power by hand; dns was there',
@@ -100,7 +100,7 @@ const details: readonly (readonly [string, string, World])[] = [
       .but((w) => (w.fences['pve1'] = [SWITCH])),
   ],
   [
-    'a shutdown by hand',
+    'a manual shutdown',
     'somebody has shut it down; dns was there',
     world()
       .dies('pve1')
@@ -130,25 +130,25 @@ const details: readonly (readonly [string, string, World])[] = [
   ],
 ];
 for (const [what, detail, w] of details)
-  test(`in words: ${what}`, () => assert.equal(pve1(w).detail, detail));
+  test(`the detail column: ${what}`, () => assert.equal(pve1(w).detail, detail));
 
-test('a node that was switched off is spoken of until it answers, and its power is known meanwhile', () => {
+test('a fenced node is shown as powered off until it responds', () => {
   const { power, state, switchedOffAt } = pve1(off);
   assert.deepEqual(
     [state, power?.power, power?.at, switchedOffAt],
     ['offline', 'off', THREE_HOURS_AGO, THREE_HOURS_AGO],
   );
-  assert.equal(pve1(world().but(switchedOff)).switchedOffAt, null, 'it is back');
+  assert.equal(pve1(world().but(switchedOff)).switchedOffAt, null, 'the node is back online');
 });
 
-test('what fences say counts together', () => {
+test('combines the power states of several fence devices', () => {
   const dead = (): World => world().dies('pve1');
   assert.equal(pve1(dead().reads('pve1', 'off')).power?.power, 'off');
   assert.equal(pve1(dead().reads('pve1', 'unknown', 'redfish').reads('pve1', 'on')).power?.power, 'on');
   assert.equal(pve1(dead().reads('pve1', 'off', 'redfish').reads('pve1', 'on')).power?.power, 'unknown');
 });
 
-test('a cluster that is out of sight: its nodes are as they were last seen', () => {
+test('the nodes of an unreachable cluster are unknown, with the time of their last response', () => {
   const w = world().but((x) => {
     const seen = NOW - HOUR;
     const nodes = x.view.nodes.map(({ name }) => ({ name, ip: null }));
@@ -160,7 +160,7 @@ test('a cluster that is out of sight: its nodes are as they were last seen', () 
   assert.deepEqual([state, lastAnswerAt, others], ['unknown', NOW - HOUR, null]);
 });
 
-test('one that answers without quorum is there, and the others are not known', () => {
+test('a node that responds without quorum is online, and the others are unknown', () => {
   const w = world().but((x) => {
     const nodes = x.view.nodes.map(({ name }) => ({ name, ip: null }));
     x.state.clusters['home'] = { at: NOW - HOUR, standalone: false, nodes };
@@ -184,7 +184,7 @@ test('one that answers without quorum is there, and the others are not known', (
   assert.match(viewProblems(w).join(), /^cluster home: no endpoint has quorum/);
 });
 
-test('without quorum the last of two nodes has a way on, and that of three has none', () => {
+test('without quorum, the advice differs between two nodes and three', () => {
   const advice = (count: number): string => {
     const w = world().but((x) => {
       const nodes = x.view.nodes.slice(0, count).map(({ name }) => ({ name, ip: null }));
@@ -212,7 +212,7 @@ test('without quorum the last of two nodes has a way on, and that of three has n
   assert.match(advice(3), /^power on the nodes that do not respond, or check their network$/);
 });
 
-test('of some containers only their nodes; of all those of a cluster every node', () => {
+test('lists only the nodes of the selected guests, or every node if all guests are selected', () => {
   const w = world()
     .has({ name: 'web', vmid: 102 }, 'pve2')
     .record('web', { current: copyOf({ node: 'pve2', vmid: 102 }) });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { progressOf } from '../../lib/act/operation/progress.ts';
 
-test('by its own word', () => {
+test('uses the percentage that the task reports', () => {
   assert.deepEqual(progressOf({ elapsedMs: 30_000, expectedMs: 1_000, percent: 25 }), {
     percent: 25,
     remainingMs: 90_000,
@@ -11,7 +11,7 @@ test('by its own word', () => {
   });
 });
 
-test('by the time that earlier ones took: it says that it is an estimate', () => {
+test('estimates from earlier durations, and marks the result as an estimate', () => {
   assert.deepEqual(progressOf({ elapsedMs: 12_000, expectedMs: 48_000, doing: 'extracting' }), {
     percent: 25,
     remainingMs: 36_000,
@@ -20,7 +20,7 @@ test('by the time that earlier ones took: it says that it is an estimate', () =>
   });
 });
 
-test('never above 99 % before the end, whoever says so', () => {
+test('never shows more than 99% before the end', () => {
   assert.equal(progressOf({ elapsedMs: 1_000, expectedMs: null, percent: 100 }).percent, 99);
   const late = progressOf({ elapsedMs: 90_000, expectedMs: 60_000 });
   assert.deepEqual(
@@ -29,7 +29,7 @@ test('never above 99 % before the end, whoever says so', () => {
   );
 });
 
-test('nothing known: the time, what it does, and how fast', () => {
+test('without an estimate, shows the elapsed time and the throughput', () => {
   assert.deepEqual(progressOf({ elapsedMs: 5_000, expectedMs: null, bytes: 2 ** 30 }), {
     percent: null,
     remainingMs: null,
@@ -38,11 +38,11 @@ test('nothing known: the time, what it does, and how fast', () => {
   });
 });
 
-test('in the first second nobody knows how fast', () => {
+test('shows no throughput in the first second', () => {
   assert.equal(progressOf({ elapsedMs: 10, expectedMs: null, bytes: 2 ** 20 }).text, '10 ms, 1 MiB read');
 });
 
-test('what has not begun is not measured by time', () => {
+test('estimates no progress for a task that is still waiting', () => {
   const waiting = progressOf({
     elapsedMs: 9_000,
     expectedMs: 10_000,

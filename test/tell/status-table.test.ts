@@ -15,7 +15,7 @@ function row(w: World, busy: Parameters<typeof statusRows>[3] = []): StatusRow {
   return first;
 }
 
-test('a healthy container: where it is, how fast it answers, why', () => {
+test('a healthy guest shows its location, latency and reason', () => {
   assert.deepEqual(row(world().record('dns', { verdict: healthy })), {
     container: 'dns',
     mode: 'protect',
@@ -33,12 +33,12 @@ test('a healthy container: where it is, how fast it answers, why', () => {
 
 const details: readonly (readonly [string, RegExp, StatusRow])[] = [
   [
-    'an operation in hand',
+    'a running operation',
     /^failover under way: beginning \(op-20261122T120000-aaaaaa\)$/,
     row(world(), running),
   ],
   [
-    'a service that answers while its copy is still to be backed up',
+    'a guest that is up while its copy still awaits a backup',
     /^it has answered for 5 min, since 11:55; failover under way: beginning \(op-\S+\)$/,
     row(
       world().record('dns', { verdict: healthy }),
@@ -46,17 +46,17 @@ const details: readonly (readonly [string, RegExp, StatusRow])[] = [
     ),
   ],
   [
-    'an error',
+    'the error state',
     /^HANDS OFF for 5 min, since 11:55 \(op-1\): it broke$/,
     row(world().record('dns', { error: { at: NOW - 5 * MINUTE, reason: 'it broke', operation: 'op-1' } })),
   ],
   [
-    'a failover not long ago',
+    'a recent failover',
     /^failed over 1 h ago \(11:00\); 1 of 1 probes pass$/,
     row(world().record('dns', { verdict: healthy, lastFailoverAt: NOW - HOUR })),
   ],
   [
-    'what still holds after a failover',
+    'the cooldown after a failover',
     /^failed over 5 min ago \(11:55\); 1 of 1 probes pass; not moved again by itself for another 55 min, until 12:55, unless its node is off \(cooldown\)$/,
     row(
       world().record('dns', {
@@ -67,7 +67,7 @@ const details: readonly (readonly [string, RegExp, StatusRow])[] = [
     ),
   ],
   [
-    'one that was moved as often as the inventory allows',
+    'a guest that has reached maxPerDay',
     /^1 of 1 probes pass; moved by itself twice within 24 h: next time it waits for you \(maxPerDay\)$/,
     row(world().record('dns', { verdict: healthy, autoFailovers: [NOW - 6 * MINUTE, NOW - 9 * MINUTE] })),
   ],
@@ -88,11 +88,16 @@ const details: readonly (readonly [string, RegExp, StatusRow])[] = [
         ),
     ),
   ],
-  ['nothing known', /^no run has looked at it yet$/, row(world().but((w) => (w.state.containers = {})))],
+  [
+    'a guest that was never polled',
+    /^no run has looked at it yet$/,
+    row(world().but((w) => (w.state.containers = {}))),
+  ],
 ];
-for (const [what, detail, { detail: said }] of details) test(what, () => assert.match(said, detail));
+for (const [what, detail, { detail: said }] of details)
+  test(`the detail column: ${what}`, () => assert.match(said, detail));
 
-test('what is not known is said so, in every column', () => {
+test('marks unknown values in every column', () => {
   const w = world().but((x) => {
     x.state.containers = {};
     x.observation.probes = {};
@@ -102,12 +107,12 @@ test('what is not known is said so, in every column', () => {
   assert.match(statusTable([row(w)], 200), / - +no run has looked at it yet$/);
 });
 
-test('`off` has no row', () => {
+test('a guest with mode: off has no row', () => {
   const w = world().entry('dns', { mode: 'off' });
   assert.deepEqual(statusRows(w.inventory, w.state, null, [], NOW), []);
 });
 
-test('the table has a header and a line per container, no wider than it may be', () => {
+test('the table has a header and one line per guest, and fits the width', () => {
   const w = world()
     .has({ name: 'web', vmid: 102 }, 'pve2')
     .record('web', { current: copyOf({ node: 'pve2', vmid: 102 }) });

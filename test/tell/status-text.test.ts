@@ -56,7 +56,7 @@ const status: Status = {
   problems: [],
 };
 
-test('what is wrong comes first, and that nothing will be done about it stays in sight', () => {
+test('problems come first, and a pause is shown in the header', () => {
   const { head, body } = statusScreen(status, { columns: 80, rows: 24 });
   assert.equal(head[0], '1 of 2 containers healthy, 1 of 2 nodes online, last run: 20 s ago');
   assert.match(head.join(' '), /paused by anna 1 h ago .*nothing is/);
@@ -66,7 +66,7 @@ test('what is wrong comes first, and that nothing will be done about it stays in
   );
 });
 
-test('before the first look nothing is counted: what to type stands there', () => {
+test('before the first run, the header shows the commands to run instead of counts', () => {
   const { head } = statusScreen(
     { ...status, paused: null, lastRunAt: null, lookedAt: 0 },
     { columns: 200, rows: 24 },
@@ -76,12 +76,12 @@ test('before the first look nothing is counted: what to type stands there', () =
   ]);
 });
 
-test('many nodes do not push the containers off the screen', () => {
+test('many nodes do not push the guests off the screen', () => {
   const { body } = statusScreen(status, { columns: 80, rows: 6 });
   assert.match(body[0] ?? '', /^CONTAINER/);
 });
 
-test('a screen has its lines however few there are, and ends at its last one', () => {
+test('a frame fills any number of rows, and scrolling stops at the last line', () => {
   const screen = { head: ['head'], body: ['a', 'b', 'c', 'd', 'e'] };
   for (const rows of [1, 2, 3, 5, 50]) assert.equal(layoutFrame(screen, { rows, top: 0 }).lines.length, rows);
   const { lines, first } = layoutFrame(screen, { rows: 6, top: Infinity });

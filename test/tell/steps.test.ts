@@ -12,7 +12,7 @@ import { EVENTS } from './events.ts';
 let dir = '';
 let child: ChildProcessWithoutNullStreams;
 before(async () => {
-  // The file is in this folder so that it finds the packages.
+  // The file is in this directory so that it finds the packages.
   mkdirSync('.build', { recursive: true });
   dir = mkdtempSync('.build/drawing-');
   const outfile = join(dir, 'drawing.mjs');
@@ -59,7 +59,7 @@ function untilZero(stream: Readable): Promise<string> {
       resolve(text.slice(0, -1));
     };
     stream.setEncoding('utf8').on('data', take);
-    stream.once('end', () => reject(new Error(`it has ended: ${text}`)));
+    stream.once('end', () => reject(new Error(`the drawing process exited: ${text}`)));
   });
 }
 
@@ -71,7 +71,7 @@ const STARTED = 'dns: op-1';
 const NOTE = 'warning: dns: look here';
 const ENDED = 'dns: op-1 failed: disk full';
 
-test('steps are drawn, and what is told meanwhile waits for the end of the list, with the time at which it was', async () => {
+test('draws steps, and prints other messages after the list with their original times', async () => {
   const { lines, seconds, screen } = await draw([
     EVENTS['operation-started'],
     step('restore', 'step-started'),
@@ -90,7 +90,7 @@ test('steps are drawn, and what is told meanwhile waits for the end of the list,
   assert.match(screen, /start: restored/);
 });
 
-test('a failed step and further ones that nobody planned; what did not begin is left out', async () => {
+test('draws a failed step and unplanned steps, and omits steps that did not start', async () => {
   const { lines, screen } = await draw([
     EVENTS['operation-started'],
     step('restore', 'step-started'),
@@ -105,7 +105,7 @@ test('a failed step and further ones that nobody planned; what did not begin is 
   assert.doesNotMatch(screen, /start: /);
 });
 
-test('an interrupted operation says so and does not hang', async () => {
+test('marks an interrupted operation, and does not hang', async () => {
   const { lines, screen } = await draw([
     EVENTS['operation-started'],
     step('restore', 'step-started'),
@@ -117,7 +117,7 @@ test('an interrupted operation says so and does not hang', async () => {
 
 /** The last frame, which stays on the screen. */
 function lastFrame(screen: string): string[] {
-  // oxlint-disable-next-line no-control-regex -- what moves the cursor is not looked at
+  // oxlint-disable-next-line no-control-regex -- removes cursor movements
   const plain = screen.replaceAll(/\u001b\[[0-9;?]*[A-Za-z]/g, '\n');
   const from = plain.lastIndexOf('dns: op-1');
   return plain
@@ -154,10 +154,13 @@ test('operations of a batch are drawn in one list, the steps of each below it', 
     '  ✔ undo: copy: restored',
   ]);
   assert.deepEqual(lines, ['web: op-2 failed: disk full', 'dns: op-1 done: it runs']);
-  assert.ok(screen.indexOf('web: op-2') < screen.indexOf('start: restored'), 'seen while the other goes on');
+  assert.ok(
+    screen.indexOf('web: op-2') < screen.indexOf('start: restored'),
+    'drawn while the other operation runs',
+  );
 });
 
-test('one that begins when all others have ended gets a list of its own', async () => {
+test('an operation that starts after all others have ended gets a new list', async () => {
   const { lines, screen } = await draw([
     ...BATCH,
     { ...EVENTS['operation-started'], operation: 'op-3', container: 'db' },
@@ -178,7 +181,7 @@ test('nothing is wider than a narrow terminal, and one without UTF-8 gets ASCII'
   ];
   const { screen } = await draw(long, { columns: 30, ascii: true });
   for (const line of lastFrame(screen)) assert.ok(line.length <= 30, line);
-  // oxlint-disable-next-line no-control-regex -- it is ASCII that is looked for
+  // oxlint-disable-next-line no-control-regex -- matches the ASCII range
   assert.doesNotMatch(screen, /[^\u0000-\u007f]/);
   assert.match(screen, /x restore: disk full/);
 });
@@ -187,7 +190,7 @@ for (const archive of [
   'vzdump-lxc-101-2026_11_22-09_18_58.tar.zst',
   'vzdump-qemu-201-2026_11_22-09_18_58.vma.zst',
 ])
-  test(`where ${archive} would push out what became of it, its time stands for it`, async () => {
+  test(`shortens ${archive} to its time if the result would not fit`, async () => {
     const note = `nas:backup/${archive} restored on pve2, with all that it held`;
     const events = [
       EVENTS['operation-started'],
@@ -200,7 +203,7 @@ for (const archive of [
     assert.ok((await shown(160)).includes(note));
   });
 
-test('what is passed over for an unplanned step and comes after it is drawn', async () => {
+test('draws a planned step that runs after an unplanned one', async () => {
   const { screen } = await draw([
     EVENTS['operation-started'],
     step('restore', 'step-started'),
@@ -214,7 +217,7 @@ test('what is passed over for an unplanned step and comes after it is drawn', as
   assert.match(lastFrame(screen).join('\n'), /✔ restore #2: restored\n {2}✔ start: restored$/);
 });
 
-test('one that has to wait for its turn shows it where it goes on afterwards', async () => {
+test('shows a wait in the queue on the step that follows it', async () => {
   const { screen } = await draw([
     EVENTS['operation-started'],
     step('wait for turn', 'step-started'),
@@ -240,12 +243,12 @@ test('a resumed operation shows what was done earlier', async () => {
   assert.match(screen, /restore: done earlier/);
 });
 
-test('steps of an operation that nobody has announced are no crash', async () => {
+test('tolerates steps of an operation that was not announced', async () => {
   const { lines } = await draw([EVENTS['step-started'], EVENTS['step-done'], EVENTS['operation-ended']]);
   assert.deepEqual(lines, [ENDED]);
 });
 
-test('a long list on the screen leaves the processor to the failovers that it shows', async () => {
+test('drawing a long list uses little CPU time', async () => {
   const note = 'node pve1 is silent, and its plug says off, and so on and on and on'.padEnd(100, '.');
   const steps = Array.from({ length: 30 }, (_, index): readonly Event[] => [
     step(`step ${index}`, 'step-started'),

@@ -59,7 +59,7 @@ for (const [level, kinds] of levels)
     );
   });
 
-test('that nothing is to be done is for debug', () => {
+test('an idle decision is logged only at debug level', () => {
   for (const level of ['info', 'debug'] as const) {
     const { reporter, lines } = recorder({ level });
     reporter.report(IDLE);
@@ -67,7 +67,7 @@ test('that nothing is to be done is for debug', () => {
   }
 });
 
-test('progress of one step is shown after ten seconds, and then ever more rarely', () => {
+test('logs the progress of a step after 10, 30 and 70 seconds', () => {
   const { reporter, lines, time } = recorder();
   for (let second = 0; second <= 80; second += 1) {
     time.now = NOW + second * 1000;
@@ -79,7 +79,7 @@ test('progress of one step is shown after ten seconds, and then ever more rarely
   );
 });
 
-test('as JSON: one event per line, with its time', () => {
+test('JSON output has one event per line, with its time', () => {
   const { reporter, lines } = recorder({ json: true });
   reporter.report(EVENTS.verdict);
   assert.deepEqual(JSON.parse(lines[0] ?? ''), {
@@ -89,7 +89,7 @@ test('as JSON: one event per line, with its time', () => {
   });
 });
 
-test('as JSON on a terminal there is no drawing either', async () => {
+test('JSON output on a terminal draws no step list', async () => {
   const { reporter, lines } = recorder({ json: true, tty: true, steps: true });
   reporter.report(EVENTS['operation-started']);
   reporter.report(EVENTS['step-done']);
@@ -104,7 +104,7 @@ test('the end of an operation does not repeat why its step failed', () => {
   assert.match(lines[1] ?? '', /dns: op-1 failed: see above$/);
 });
 
-test('nor what failed when it was undone; what is new in the end is said', () => {
+test('the end of an operation does not repeat why its rollback failed, but keeps new information', () => {
   const { reporter, lines } = recorder();
   const failed = EVENTS['step-failed'];
   const ended = EVENTS['operation-ended'];
@@ -119,7 +119,7 @@ test('nor what failed when it was undone; what is new in the end is said', () =>
   assert.match(lines[4] ?? '', /: all targets failed: pve2: pve1 is silent \(595\)$/);
 });
 
-test('on a terminal long lines are broken, in a log they are not', () => {
+test('wraps long lines on a terminal, but not in a log', () => {
   const text = Array.from({ length: 30 }, () => 'word').join(' ');
   for (const tty of [true, false]) {
     const { reporter, lines } = recorder({ tty, columns: 40 });
@@ -128,7 +128,7 @@ test('on a terminal long lines are broken, in a log they are not', () => {
   }
 });
 
-test('on a terminal what needs no steps is told at once', () => {
+test('prints a message at once on a terminal if no step list is shown', () => {
   const { reporter, lines } = recorder({ tty: true, steps: true });
   reporter.report(EVENTS.note);
   assert.equal(lines.length, 1);

@@ -6,7 +6,7 @@ import { requiredActions } from '../../lib/tell/views/action-required.ts';
 
 const ERROR = { at: 1, reason: 'no copy answered', operation: 'op-1' };
 
-test('what somebody has done since the last run waits for nobody any more', () => {
+test('an error state that was cleared since the last run no longer requires action', () => {
   const state = emptyState();
   const need = {
     since: 1,

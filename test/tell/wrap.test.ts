@@ -1,4 +1,4 @@
-/** Tests that a secret with blanks is masked before its line is broken: afterwards nobody would recognise it. */
+/** A secret with spaces must be masked before its line is wrapped, because it no longer matches afterwards. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { registerSecret } from '../../lib/util/redact.ts';
@@ -7,7 +7,7 @@ import { wrapText, wrapLines } from '../../lib/tell/formats/wrap.ts';
 
 const SECRET = 'correct horse battery staple';
 
-test('a secret with blanks is masked wherever a terminal breaks its line', () => {
+test('masks a secret with spaces wherever its line is wrapped', () => {
   registerSecret(SECRET);
   const text = `http: the server says that ${SECRET} is no user of it, and asks for another one`;
   for (let columns = 20; columns <= 120; columns += 1)

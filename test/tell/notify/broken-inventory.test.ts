@@ -1,4 +1,4 @@
-/** Tests several runners that share a state, while each has inventory files of its own. */
+/** Tests several ProxWarden hosts that share a state but have separate inventory files. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mergeAcrossHosts, withdrawnAlert } from '../../../lib/tell/notify/broken-inventory.ts';
@@ -7,7 +7,7 @@ import type { State } from '../../../lib/model/state/state.ts';
 
 const MINUTE_MS = 60_000;
 
-/** Makes runs one after the other on these hosts, a minute apart, each with the error in its files, or null. Returns the messages. */
+/** Simulates runs a minute apart on these hosts, each with the error in its inventory, or null. Returns the notifications. */
 function toldBy(runs: readonly (readonly [host: string, wrong: string | null])[]): string[] {
   let needs: State['needs'] = {};
   const runners: Record<string, number> = {};
@@ -24,7 +24,7 @@ function toldBy(runs: readonly (readonly [host: string, wrong: string | null])[]
   });
 }
 
-test('one that is broken is told once, and its end once', () => {
+test('an invalid inventory is reported once, and resolved once', () => {
   assert.deepEqual(
     toldBy([
       ['a', 'x'],
@@ -36,7 +36,7 @@ test('one that is broken is told once, and its end once', () => {
   );
 });
 
-test('another trouble is told at once, and the first is not called over', () => {
+test('a different error is reported at once, without resolving the first', () => {
   assert.deepEqual(
     toldBy([
       ['a', 'x'],
@@ -47,7 +47,7 @@ test('another trouble is told at once, and the first is not called over', () => 
   );
 });
 
-test('what is wrong on one machine is not over because another one is well', () => {
+test('a valid inventory on one host does not resolve the error on another', () => {
   const both = [
     ['a', null],
     ['b', 'x'],
@@ -55,7 +55,7 @@ test('what is wrong on one machine is not over because another one is well', () 
   assert.deepEqual(toldBy([...both, ...both, ...both, ['b', null], ['a', null]]), ['1 x', '6 over']);
 });
 
-test('the same trouble on all machines is told once', () => {
+test('the same error on all hosts is reported once', () => {
   assert.deepEqual(
     toldBy([
       ['a', 'x'],
@@ -67,7 +67,7 @@ test('the same trouble on all machines is told once', () => {
   );
 });
 
-test('a machine with another name each time is one', () => {
+test('a host whose name changes with each run counts as one host', () => {
   const quiet = Array.from({ length: 20 }, (_, nth) => [`well-${nth}`, null] as const);
   const told = toldBy([['one', 'x'], ['two', 'x'], ['three', 'x'], ...quiet]);
   assert.equal(told.length, 2);

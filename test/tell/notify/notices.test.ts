@@ -10,7 +10,7 @@ import { fc } from '../../seeded.ts';
 const HOUR = 3_600_000;
 const REPEAT = 4 * HOUR;
 
-test('people hear of transitions, and never of single probes and steps', () => {
+test('notifies of transitions, and never of single checks or steps', () => {
   const told = Object.values(EVENTS).flatMap((event) => {
     const notice = noticeOf(event, NOW);
     return notice === null
@@ -27,14 +27,14 @@ test('people hear of transitions, and never of single probes and steps', () => {
   ]);
 });
 
-test('backups and cleaning up wake nobody', () => {
+test('backups and cleanups send no notification', () => {
   for (const of of ['backup', 'prune', 'restore', 'reconcile', 'cleanup'] as const) {
     assert.equal(noticeOf({ ...EVENTS['operation-started'], of }, NOW), null);
     assert.equal(noticeOf({ ...EVENTS['operation-ended'], of }, NOW), null);
   }
 });
 
-/** Makes runs a minute apart, each with these needs; returns the messages as `minute title`. */
+/** Simulates runs a minute apart, each with these alerts. Returns the notifications as `minute title`. */
 function runs(needs: readonly (readonly Alert[])[], unsettled: readonly string[] = []): string[] {
   let known: State['needs'] = {};
   return needs.flatMap((list, minute) => {
@@ -50,7 +50,7 @@ function runs(needs: readonly (readonly Alert[])[], unsettled: readonly string[]
 
 const blocked: Alert = { key: 'blocked web', container: 'web', title: 'web needs you', text: 'no backup' };
 
-test('what needs a person is said at once, again on a schedule, and when it is over', () => {
+test('an alert is sent at once, repeated on a schedule, and resolved', () => {
   const day = Array.from({ length: 300 }, (_, minute) => (minute >= 1 && minute < 290 ? [blocked] : []));
   assert.deepEqual(runs(day), [
     '1 web needs you',
@@ -59,12 +59,12 @@ test('what needs a person is said at once, again on a schedule, and when it is o
   ]);
 });
 
-test('without `repeat` an outage of two days is told less and less often', () => {
+test('without `repeat`, reminders follow after 4, 8, 16, 32 and 56 hours', () => {
   let known: State['needs'] = {};
   const told: number[] = [];
   for (let hour = 0; hour < 72; hour += 1) {
     const now = NOW + hour * HOUR;
-    // The reason changes, but the need stays the same.
+    // The reason changes, but the alert stays the same.
     const need = { ...blocked, text: `reason ${hour % 5}` };
     const { ledger, notices } = reconcileAlerts(known, [need], { now, repeatMs: null, unsettled: new Set() });
     known = ledger;
@@ -73,7 +73,7 @@ test('without `repeat` an outage of two days is told less and less often', () =>
   assert.deepEqual(told, [0, 4, 8, 16, 32, 56]);
 });
 
-test('a runner that was off for days says so when it is back; one that sleeps at night, or runs once a day, does not', () => {
+test('reports a gap of days between runs, but not a nightly break or a daily schedule', () => {
   const gaps = (...hours: number[]) => noticeOfGap(hours.map((hour) => NOW + hour * HOUR));
   assert.deepEqual(
     gaps(0, 1, 2, 338).map(({ title, text }) => `${title}: ${text}`),
@@ -82,12 +82,12 @@ test('a runner that was off for days says so when it is back; one that sleeps at
   assert.deepEqual([gaps(0), gaps(0, 1, 2, 14), gaps(0, 24, 48, 73)].flat(), []);
 });
 
-test('that failures are counted anew is no end of a need', () => {
+test('a restarted failure count does not resolve an alert', () => {
   const day = Array.from({ length: 300 }, (_, minute) => (minute % 60 < 3 ? [] : [blocked]));
   assert.deepEqual(runs(day, ['web']), ['3 web needs you', '243 web needs you, for 4 h, since 12:03']);
 });
 
-test('what may mend itself is said only when it lasts, and then it is not said to be over', () => {
+test('a delayed alert is sent only if it lasts, and is not resolved if it was never sent', () => {
   const patient: Alert = {
     key: 'net',
     container: null,
@@ -100,7 +100,7 @@ test('what may mend itself is said only when it lasts, and then it is not said t
   assert.deepEqual(runs(Array.from({ length: 30 }, () => [patient])), ['10 nothing can be seen']);
 });
 
-test('what hurts nobody yet is said less and less often, and is a warning', () => {
+test('a non-urgent alert is a warning, and its reminder interval doubles', () => {
   const DAY = 24 * HOUR;
   const pause: Alert = {
     key: 'p',
@@ -125,7 +125,7 @@ test('what hurts nobody yet is said less and less often, and is a warning', () =
   assert.deepEqual(told, ['1 warning', '2 warning', '4 warning', '8 warning', '16 warning', '32 warning']);
 });
 
-test('a need is told at most once per schedule, whatever comes and goes, and clocks may jump', () => {
+test('an alert is sent at most once per interval, whatever other alerts and the clock do', () => {
   const need = fc.record({
     key: fc.constantFrom('a', 'b', 'c'),
     container: fc.constantFrom('web', null),
@@ -165,7 +165,7 @@ test('a need is told at most once per schedule, whatever comes and goes, and clo
   );
 });
 
-test('what has happened to several containers of one node is said once, with what to do', () => {
+test('combines the notifications for several guests of one node, with the advice once', () => {
   const next = 'make sure that pve1 is off, then type `proxwarden fence confirm pve1`';
   const needs = (container: string) =>
     about(`${container} needs you`, {
@@ -194,13 +194,13 @@ test('what has happened to several containers of one node is said once, with wha
   ]);
 });
 
-test('that a container is up again says that nobody is needed', () => {
+test('the recovery of a guest replaces the resolution of its alert in the title', () => {
   const over = about('Over after 2 min: web needs you', { topic: 'needs-person', urgency: 'info' });
   assert.equal(composeMessage([about('web is up again', { topic: 'up' }), over]).title, 'web is up again');
   assert.equal(composeMessage([over]).title, over.title);
 });
 
-test('several notices are one message, with the most urgent on top and all of them in order', () => {
+test('several notices form one message, in order and with the highest urgency', () => {
   const message = composeMessage([
     about('web is down', { text: 'no answer' }),
     about('web: failover FAILED', {

@@ -21,7 +21,7 @@ const hook = (name: string, topics: NotifyTarget['topics']): NotifyTarget => ({
 const PHONE = hook('phone', ['down', 'needs-person']);
 const LOG = hook('log', ['down', 'up']);
 
-test('that it is up again is not said to those who have heard how its failover ended', async (t) => {
+test('omits the recovery for targets that are notified of the failover result', async (t) => {
   const { notifier, told } = bench(t);
   const one = notifier([hook('all', ['up', 'failover']), hook('some', ['up'])]);
   one.add([about('web is up again', { topic: 'up', unless: 'failover' })]);
@@ -29,7 +29,7 @@ test('that it is up again is not said to those who have heard how its failover e
   assert.deepEqual(told, ['some: web is up again']);
 });
 
-test('what is tried again and again in one outage is told once', async (t) => {
+test('repeated attempts within one outage are reported once', async (t) => {
   const { notifier, told } = bench(t);
   const one = notifier();
   for (const operation of ['op-1', 'op-2'])
@@ -41,7 +41,7 @@ test('what is tried again and again in one outage is told once', async (t) => {
   assert.deepEqual(told.toSorted(), ['log: web: failover called off', 'phone: web: failover called off']);
 });
 
-/** A state folder, a clock that the test sets, and programs whose calls are noted; `broken` ones fail. */
+/** A state directory, a clock that the test sets, and programs whose calls are recorded; `broken` ones fail. */
 function bench(t: TestContext) {
   const dir = tempFolder(t);
   const clock = { now: () => now, sleep: () => new Promise<void>(() => undefined) };
@@ -73,7 +73,7 @@ function bench(t: TestContext) {
   };
 }
 
-test('each target hears what it wants, once, in one message', async (t) => {
+test('each target gets its topics once, in one message', async (t) => {
   const b = bench(t);
   const notifier = b.notifier();
   notifier.add([about('web is down'), about('web is up', { topic: 'up', urgency: 'info' })]);
@@ -84,7 +84,7 @@ test('each target hears what it wants, once, in one message', async (t) => {
   assert.deepEqual([notifier.failures(), b.outbox.waiting()], [[], []]);
 });
 
-test('what can not be sent waits, longer each time, survives the process, and is sent when the network is back', async (t) => {
+test('a failed notification is retried with backoff across processes until the network recovers', async (t) => {
   const b = bench(t);
   b.broken.add('phone');
   b.notifier().add([about('web is down')]);
@@ -107,10 +107,10 @@ test('what can not be sent waits, longer each time, survives the process, and is
   assert.deepEqual(b.told, ['log: web is down', 'phone: web is down']);
 });
 
-test('killed while it sends, it is sent again by another run, but not while the first may still be at it', async (t) => {
+test('another run resends the notification of a killed run, but only after its claim expires', async (t) => {
   const b = bench(t);
   b.notifier().add([about('web is down')]);
-  assert.equal(b.outbox.take([PHONE, LOG]).length, 2, 'taken, and then the process dies');
+  assert.equal(b.outbox.take([PHONE, LOG]).length, 2, 'claimed before the process is killed');
   await b.notifier().flush();
   assert.deepEqual(b.told, []);
   b.wait(MINUTE);
@@ -118,7 +118,7 @@ test('killed while it sends, it is sent again by another run, but not while the 
   assert.deepEqual(b.told, ['phone: web is down', 'log: web is down']);
 });
 
-test('a clock that is set back does not hold messages for ever', async (t) => {
+test('setting the clock back does not delay notifications indefinitely', async (t) => {
   const b = bench(t);
   b.broken.add('phone');
   b.notifier([PHONE]).add([about('web is down')]);
@@ -129,7 +129,7 @@ test('a clock that is set back does not hold messages for ever', async (t) => {
   assert.deepEqual(b.told, ['phone: web is down']);
 });
 
-test('it is bounded: the mildest go first, and after three days nobody wants to know', async (t) => {
+test('a full outbox drops the least urgent notifications first, and all expire after three days', async (t) => {
   const b = bench(t);
   b.broken.add('phone');
   const run = b.notifier([PHONE]);
@@ -144,14 +144,14 @@ test('it is bounded: the mildest go first, and after three days nobody wants to 
   assert.ok(run.failures().includes('phone was never told: down 149'));
 });
 
-test('targets that the inventory names no more lose theirs', async (t) => {
+test('drops the notifications of targets that were removed from the inventory', async (t) => {
   const b = bench(t);
   b.notifier().add([about('web is down')]);
   await b.notifier([LOG]).flush();
   assert.deepEqual([b.told, b.outbox.waiting()], [['log: web is down'], []]);
 });
 
-test('what was never told is told later, but not the whole past when somebody begins to be told', async (t) => {
+test('sends missed notifications later, but not those from before notifications were set up', async (t) => {
   const b = bench(t);
   const run = b.notifier([PHONE]);
   run.recover([about('yesterday')]);
@@ -160,7 +160,7 @@ test('what was never told is told later, but not the whole past when somebody be
   assert.deepEqual(b.told, ['phone: a run was killed before it could say this']);
 });
 
-test('an outbox that is broken or full stops nothing, and is left as it is', async (t) => {
+test('a corrupt outbox is reported and left unchanged, and does not stop the run', async (t) => {
   const b = bench(t);
   writeFileSync(join(b.dir, 'outbox.json'), '{"version": 1, "wai');
   const run = b.notifier();
@@ -171,7 +171,7 @@ test('an outbox that is broken or full stops nothing, and is left as it is', asy
   assert.equal(readFileSync(join(b.dir, 'outbox.json'), 'utf8'), '{"version": 1, "wai');
 });
 
-test('no secret is kept in the outbox or told, whoever has repeated it', async (t) => {
+test('secrets are neither stored in the outbox nor sent', async (t) => {
   const b = bench(t);
   const secret = tokenSecret(7);
   registerSecret(secret);
@@ -183,7 +183,7 @@ test('no secret is kept in the outbox or told, whoever has repeated it', async (
   assert.ok(!readFileSync(join(b.dir, 'outbox.json'), 'utf8').includes(secret));
 });
 
-test('text from nodes is made harmless', async (t) => {
+test('removes control characters from text that nodes supply', async (t) => {
   const b = bench(t);
   const run = b.notifier([PHONE]);
   run.add([about('web \u001b[31mis\u202e down\nnow')]);

@@ -1,4 +1,4 @@
-/** Tests messages to real servers on loopback: SMTP, and HTTP in the form that each service wants. */
+/** Tests notifications to real servers on loopback: SMTP, and HTTP in the format of each service. */
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
@@ -73,7 +73,7 @@ function only(heard: readonly Heard[], ...names: string[]): unknown[] {
 const send = (to: NotifyTarget, env: Record<string, string> = {}): Promise<void> =>
   deliver(to, MESSAGE, systemRuntime(env));
 
-test('ntfy: JSON to the root of the server, topic, priority and token', async (t) => {
+test('ntfy: posts JSON to the server root, with topic, priority and token', async (t) => {
   const { port, heard } = await web(t);
   await send(target(t, `ntfy: { url: "http://127.0.0.1:${port}/my-topic", token: env:T }`), { T: KEY });
   assert.deepEqual(only(heard, 'authorization', 'content-type'), [
@@ -90,7 +90,7 @@ test('ntfy: JSON to the root of the server, topic, priority and token', async (t
   ]);
 });
 
-test('ntfy: its limit is in bytes: a long text is cut at a character, and stays a message', async (t) => {
+test('ntfy: truncates a long text to the byte limit at a character boundary', async (t) => {
   const { port, heard } = await web(t);
   const to = target(t, `ntfy: "http://127.0.0.1:${port}/my-topic"`);
   for (const text of ['ü'.repeat(3000), '😀'.repeat(3000), `a${'漢'.repeat(3000)}`, 'a'.repeat(4000)])
@@ -103,7 +103,7 @@ test('ntfy: its limit is in bytes: a long text is cut at a character, and stays 
   assert.ok(messages.every((text) => !text.includes('\ufffd')));
 });
 
-test('slack, discord: their URL is a secret; nothing that a node says mentions anybody', async (t) => {
+test('slack, discord: the URL is a secret, and text from nodes cannot mention users', async (t) => {
   const { port, heard } = await web(t);
   await send(target(t, 'slack: env:T'), { T: `http://127.0.0.1:${port}/services/${TOKEN}` });
   assert.deepEqual(only(heard.splice(0)), [
@@ -117,7 +117,7 @@ test('slack, discord: their URL is a secret; nothing that a node says mentions a
   ]);
 });
 
-test('telegram and gotify', async (t) => {
+test('telegram, gotify: sends the format of each service', async (t) => {
   const { port, heard } = await web(t);
   const at = `http://127.0.0.1:${port}`;
   await send(target(t, `telegram: { token: env:T, chat: -100123, url: "${at}" }`), { T: TOKEN });
@@ -137,7 +137,7 @@ test('telegram and gotify', async (t) => {
   ]);
 });
 
-test('a webhook: everything as JSON, or a template, and headers that may be secrets', async (t) => {
+test('webhook: sends the message as JSON or through a template, with headers that may be secrets', async (t) => {
   const { port, heard } = await web(t, 204, '');
   await send(target(t, `webhook: "http://127.0.0.1:${port}/hook?a=b"`));
   assert.deepEqual(only(heard.splice(0), 'content-type'), [
@@ -155,7 +155,7 @@ test('a webhook: everything as JSON, or a template, and headers that may be secr
   ]);
 });
 
-test('a program gets it as JSON on stdin, and its failure is told', async (t) => {
+test('exec: passes the message to the program, and reports its failure', async (t) => {
   const to = target(
     t,
     'exec: hooks/note',
@@ -211,7 +211,7 @@ async function mailServer(t: TestContext, tls: 'smtps' | 'starttls' | 'none') {
 const email = (server: string, more = ''): string =>
   `email: { server: "${server}", from: proxwarden@example.org, to: [anna@example.org, bob@example.org]${more} }`;
 
-test('e-mail to a server on this machine, without TLS because it is said', async (t) => {
+test('email: sends without TLS if plaintext is set', async (t) => {
   const { port, mails } = await mailServer(t, 'none');
   await send(target(t, email(`smtp://127.0.0.1:${port}`, ', plaintext: true')));
   assert.equal(mails.length, 1);
@@ -223,7 +223,7 @@ test('e-mail to a server on this machine, without TLS because it is said', async
   assert.match(text, /disk full <@everyone>/);
 });
 
-test('e-mail: no TLS, no mail; a certificate that nobody vouches for neither', async (t) => {
+test('email: sends nothing without TLS or with an untrusted certificate', async (t) => {
   const none = await mailServer(t, 'none');
   await assert.rejects(send(target(t, email(`smtp://127.0.0.1:${none.port}`))), {
     name: 'FailedError',
@@ -241,7 +241,7 @@ test('e-mail: no TLS, no mail; a certificate that nobody vouches for neither', a
   assert.deepEqual(none.mails, []);
 });
 
-test("Debian's own Postfix: it offers STARTTLS with a certificate that it made itself", async (t) => {
+test('email: plaintext ignores the self-signed STARTTLS of a default Debian Postfix', async (t) => {
   const { port, mails } = await mailServer(t, 'starttls');
   for (const host of ['127.0.0.1', 'localhost'])
     await send(target(t, email(`smtp://${host}:${port}`, ', plaintext: true')));
@@ -259,7 +259,7 @@ async function known(t: TestContext, { cert }: Identity) {
   return { good: [pin(cert), `{ ca: ${dir}/own.pem }`], bad: pin(other.cert) };
 }
 
-test('a mail server in the house, whose certificate the inventory names; another one gets neither login nor mail', async (t) => {
+test('email: sends the login and the mail only to the certificate that the inventory pins', async (t) => {
   for (const kind of ['starttls', 'smtps'] as const) {
     const { port, mails, id, logins } = await mailServer(t, kind);
     const tls = await known(t, id);
@@ -286,7 +286,7 @@ test('a mail server in the house, whose certificate the inventory names; another
   }
 });
 
-test('services in the house, whose certificates the inventory names; another one gets nothing', async (t) => {
+test('self-hosted services get notifications only with the certificate that the inventory pins', async (t) => {
   const id = await identity();
   const heard: string[] = [];
   const server = createHttps(id, (request, response) => {
@@ -313,14 +313,14 @@ test('services in the house, whose certificates the inventory names; another one
   assert.deepEqual(heard, []);
 });
 
-test('an answer of 200 may say that nobody heard', async (t) => {
+test('detects a rejection in the body of a 200 response', async (t) => {
   const { port } = await web(t, 200, '{"ok":false,"error":"channel_not_found"}');
   await assert.rejects(send(target(t, `webhook: "http://127.0.0.1:${port}/"`)), {
     message: 'webhook (webhook) was not told: it answers "channel_not_found"',
   });
 });
 
-test('what does not answer, refuses, or answers with an error is one sentence, soon, without the secret', async (t) => {
+test('reports a refused connection or an error response in one sentence, without the secret', async (t) => {
   const refused = await closedPort();
   await assert.rejects(send(target(t, `webhook: "http://127.0.0.1:${refused}/"`)), {
     name: 'FailedError',
@@ -338,14 +338,14 @@ test('what does not answer, refuses, or answers with an error is one sentence, s
   });
 });
 
-test('a server that never answers, or a byte a second, holds up nobody', { timeout: 60_000 }, async (t) => {
+test('times out if a server never responds or sends one byte a second', { timeout: 60_000 }, async (t) => {
   const sockets: Socket[] = [];
   const silent = await rawServer(t, (socket) => void sockets.push(socket.resume()));
   const slow = await rawServer(t, (socket) => {
     const timer = setInterval(() => socket.write('2'), 1000);
     socket.on('close', () => clearInterval(timer)).on('error', () => undefined);
   });
-  // Ten seconds pass at once: the test is about the limit, and nobody should have to wait for it.
+  // The clock runs 20 times faster, so that the test does not wait for the 10 s timeout.
   const runtime = systemRuntime({});
   const clock = {
     ...runtime.clock,
@@ -368,7 +368,7 @@ test('a server that never answers, or a byte a second, holds up nobody', { timeo
   );
 });
 
-test('an aborted run waits for nobody', async (t) => {
+test('an aborted run does not wait for the server', async (t) => {
   const silent = await rawServer(t, () => undefined);
   const controller = new AbortController();
   const sending = deliver(
@@ -381,7 +381,7 @@ test('an aborted run waits for nobody', async (t) => {
   await assert.rejects(sending, /interrupted|aborted/);
 });
 
-test('a file may hold a secret', async (t) => {
+test('reads a secret from a file', async (t) => {
   const { port, heard } = await web(t);
   const dir = folder(t, { 'a.yaml': 'notify: { to: [{ discord: "file:discord.secret" }] }\n' });
   writeFileSync(join(dir, 'discord.secret'), `http://127.0.0.1:${port}/${TOKEN}\n`, { mode: 0o600 });

@@ -7,7 +7,7 @@ import { world, type World } from '../../decide/world.ts';
 import { NOW } from './about.ts';
 import { fail, stopAt } from '../../../lib/decide/gate.ts';
 
-/** The advice for people when nothing is known about the containers. */
+/** The text of the alert when the state of the guests is unknown. */
 function told({ inventory, observation, state }: World, texts: readonly string[]): string | undefined {
   state.inconclusive = { since: NOW, told: false };
   const problems = texts.map((text) => ({ kind: 'sight', text }) as const);
@@ -15,7 +15,7 @@ function told({ inventory, observation, state }: World, texts: readonly string[]
   return alertsOf(result, inventory, NOW).find(({ key }) => key === 'sight')?.text;
 }
 
-test('a cluster that only lacks quorum is not the trouble of this machine’s network', () => {
+test('a lost quorum is not blamed on the network of the ProxWarden host', () => {
   const problem = 'cluster home: pve2 has no quorum without pve1';
   assert.equal(told(world(), [problem]), problem);
   const cut = world();
@@ -25,7 +25,7 @@ test('a cluster that only lacks quorum is not the trouble of this machine’s ne
   assert.match(told(world(), []) ?? '', /see to the network/);
 });
 
-test('what the last of two nodes lacks is told once: with the container that waits for it', () => {
+test('the lost quorum of the last of two nodes is reported once, with the blocked guest', () => {
   const w = world();
   w.view.leftAlone = { node: 'pve2', other: 'pve1', bootedAt: NOW };
   const { inventory, observation, state } = w;

@@ -6,7 +6,7 @@ import { world } from '../../decide/world.ts';
 import { NOW } from './about.ts';
 import { waitGate, stopAt } from '../../../lib/decide/gate.ts';
 
-test('people are told after five minutes why a container is not moved yet: its node makes another backup', () => {
+test('alerts after five minutes if a failover waits for another backup on the node', () => {
   const { inventory, observation, state } = world();
   const evidence = 'pve1 is making a backup of guest 110, and a node makes one at a time';
   const undecided: Decision = {

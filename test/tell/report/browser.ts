@@ -1,4 +1,4 @@
-/** Drives Debian's Chromium without a screen, over its own protocol. */
+/** Drives Debian's Chromium headless, over the DevTools protocol. */
 import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -53,7 +53,7 @@ export async function openBrowser(t: { after(end: () => Promise<void>): void }):
   );
   const gone = new Promise<void>((resolve) => child.once('exit', () => resolve()));
   t.after(async () => {
-    // Chromium has processes of its own, which write into its folder to the last.
+    // Chromium's child processes write to its directory until they exit.
     if (child.pid !== undefined && child.exitCode === null) process.kill(-child.pid, 'SIGKILL');
     await gone;
     await rm(home, { recursive: true, force: true, maxRetries: 20, retryDelay: 50 });

@@ -20,14 +20,14 @@ const INPUT: DrillsInput = {
   now: NOW,
 };
 
-test('what is missing comes first, then the oldest proof; only what is protected', () => {
+test('lists only protected guests, failed and untested ones first', () => {
   assert.deepEqual(
     drillLines(INPUT).map(({ container, result }) => `${container} ${result}`),
     ['db failed', 'files never tested', 'wiki starts', 'web proven'],
   );
 });
 
-test('the page says of each container when, how far and how fast it came back, and who has never', () => {
+test('the page shows the time, result and duration of each test restore, and the untested guests', () => {
   const text = drillsMarkdown(INPUT);
   assert.match(text, /^- service answered: \*\*1\*\* of 4 that are protected$/m);
   assert.match(

@@ -9,7 +9,7 @@ import { outageRows, outagesOf } from '../../../lib/features/report/tell/outages
 const MINUTE = 60_000;
 const AT = Date.UTC(2026, 10, 30, 9);
 
-/** An event as it is told at `at`. */
+/** An event that is reported at `at`. */
 function told(at: number, down: boolean, since: number | null): EventRecord {
   const lastedMs = down || since === null ? null : at - since;
   return toEventRecord(
@@ -36,7 +36,7 @@ const operation = (startedAt: number, more: Partial<HistoryRow>): HistoryRow => 
   ...more,
 });
 
-test('an outage has its beginning, its end, its cause, and what was done about it', () => {
+test('an outage has a start, an end, a cause, and the actions taken', () => {
   const outages = outagesOf(
     [told(AT, true, AT - 2 * MINUTE), told(AT + 3 * MINUTE, false, AT - 2 * MINUTE)],
     [
@@ -59,7 +59,7 @@ test('an outage has its beginning, its end, its cause, and what was done about i
   ]);
 });
 
-test('it was over with the first answer, not when that was told', () => {
+test('an outage ends with the first passed check, not with its notification', () => {
   const end = { kind: 'availability', container: 'web', down: false, reason: '' } as const;
   const events = [
     told(AT, true, AT - MINUTE),
@@ -69,7 +69,7 @@ test('it was over with the first answer, not when that was told', () => {
   assert.equal(outage?.until, AT - MINUTE + 100_000);
 });
 
-test('one that lasts, and those of which another runner has seen the other half', () => {
+test('lists an ongoing outage, and outages whose start or end another host recorded', () => {
   const web = { ...emptyGuestState(), down: true };
   const events = [
     told(AT, false, AT - 9 * MINUTE),

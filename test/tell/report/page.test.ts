@@ -1,4 +1,4 @@
-/** Tests the page in a real browser: by day and by night, on a phone and on a desk, with the keyboard and as a screen reader sees it. */
+/** Tests the page in a real browser: light and dark, phone and desktop, keyboard and screen reader. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -14,7 +14,7 @@ import { sampleReport } from './sample.ts';
 
 const SHOTS = process.env['REPORT_DIR'];
 
-/** Colours and widths are independent, so two looks show all of them. */
+/** Colors and widths are independent, so two combinations cover all of them. */
 const LOOKS = [
   ['light', 320, 640],
   ['dark', 1280, 900],
@@ -89,7 +89,7 @@ async function pretend(browser: Browser, now: number): Promise<void> {
 
 const skip = CHROMIUM === undefined ? 'there is no Chromium here (apt install chromium)' : false;
 
-test('the page: nothing is fetched, all can be read, and everything is reached', { skip }, async (t) => {
+test('the page fetches nothing, is readable, and is accessible by keyboard', { skip }, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'proxwarden-page-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const file = join(folder, 'report.html');
@@ -149,7 +149,7 @@ test('the page: nothing is fetched, all can be read, and everything is reached',
   assert.equal(await browser.evaluate('document.activeElement.textContent'), 'Skip to the containers');
   assert.ok(
     await browser.evaluate('document.activeElement.getBoundingClientRect().left >= 0'),
-    'seen when it has the focus',
+    'visible when focused',
   );
   const reached = new Set<unknown>();
   for (let n = 0; n < 40 && !reached.has('SUMMARY'); n += 1) {
@@ -183,7 +183,7 @@ test('the page: nothing is fetched, all can be read, and everything is reached',
 });
 
 test(
-  'the page renews itself unless somebody reads or the server is away, and is grey when it is old',
+  'the page reloads unless details are open or the server is down, and turns gray when outdated',
   { skip },
   async (t) => {
     const report = await sampleReport();
@@ -222,10 +222,10 @@ test(
     const old = [true, true, 'grayscale(1)', true];
     assert.deepEqual(await looks(), [false, false, 'none', false]);
     await browser.evaluate('document.querySelector("details").open = true');
-    await stays('it is being read');
+    await stays('details are open');
     await browser.evaluate('document.querySelector("details").open = false');
     served.status = 503;
-    await stays('an error would never look again');
+    await stays('an error page would never reload');
     served.status = 200;
     served.page = reportPage({ ...report, containers: [] });
     await loaded(() => browser.evaluate('void tick()'));
@@ -233,7 +233,7 @@ test(
     assert.equal(served.times, 2);
     await browser.evaluate(`Date.now = () => ${report.at + 16 * 60_000}`);
     served.status = 503;
-    await stays('its writer has stopped, and its server, too');
+    await stays('both the report job and the server have stopped');
     assert.deepEqual(await looks(), old);
   },
 );

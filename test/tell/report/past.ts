@@ -1,4 +1,4 @@
-/** The past of the sample's containers: days, hours and outages. */
+/** The history of the sample's guests: days, hours and outages. */
 import {
   dateOf,
   RETENTION_DAYS,
@@ -14,7 +14,7 @@ const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;
 const DAY = 24 * HOUR;
 
-/** Some containers fail now and then, `web` in this very hour; the youngest, `vpn`, has not been there for long. */
+/** Some guests fail occasionally, `web` in the current hour. `vpn` was added recently. */
 export function daysUpTo(names: readonly string[], now: number): Record<'days' | 'older', Day[]> {
   const random = numbers(7);
   const all = Array.from({ length: RETENTION_DAYS }, (_, index): Day => {
@@ -54,7 +54,7 @@ export function daysUpTo(names: readonly string[], now: number): Record<'days' |
   return { days: all.slice(-DETAILED_DAYS), older: all.slice(0, -DETAILED_DAYS) };
 }
 
-/** Events as `check-and-failover` writes them. The first ones are from an earlier version, which did not say since when. */
+/** Events as `check-and-failover` writes them. The first ones are from an earlier version, which recorded no start time. */
 export function eventsUpTo(now: number): EventRecord[] {
   const told = (agoMs: number, container: string, text: string, lastedMs?: number): EventRecord => ({
     at: now - agoMs,

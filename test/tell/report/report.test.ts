@@ -30,7 +30,7 @@ const MARKUP = /<(?:script|img|iframe|link|object|svg[^>]* on)/i;
 const OWN =
   /<link rel="icon" href="data:[^"]*" data-old="data:[^"]*" \/>|<script>\(\(\) => \{[^<]*<\/script>/g;
 
-test('what is in trouble comes first, with its state, place, latency, availability, backup and fate', () => {
+test('lists guests with problems first, with health, location, latency, availability, backup and prediction', () => {
   assert.deepEqual(
     report.containers.map((c) => c.container),
     ['git', 'web', 'dns', 'database', 'mail', 'photos', 'vpn'],
@@ -75,7 +75,7 @@ test('the headline names an offline node', () => {
   assert.match(headline(withOffline(4)), /^4 nodes offline, /);
 });
 
-test('what a reader has to know first: a pause, runs that have ceased, what could not be read', async () => {
+test('the notices report a pause, stopped runs and unreadable files', async () => {
   const input = await sampleInput();
   const { state, now } = input;
   const said = buildReport({
@@ -110,7 +110,7 @@ test('what a reader has to know first: a pause, runs that have ceased, what coul
   assert.match(reportPage(never), /no runs yet/);
 });
 
-test('one colour for all of it: red, amber for what is doubtful, grey when nobody knows', () => {
+test('the overall color is red for failures, amber for warnings, and gray if the state is unknown', () => {
   const { containers } = report;
   const well = { ...report, containers: containers.filter((c) => c.container === 'dns') };
   const [dns] = well.containers;
@@ -130,7 +130,7 @@ test('one colour for all of it: red, amber for what is doubtful, grey when nobod
   for (const [of, kind] of cases) assert.equal(stateOf(of), kind);
 });
 
-test('one container alone, and its node', async () => {
+test('a report for one guest contains only that guest and its node', async () => {
   const { nodes, containers, operations } = buildReport({
     ...(await sampleInput()),
     only: new Set(['mail']),
@@ -141,7 +141,7 @@ test('one container alone, and its node', async () => {
   );
 });
 
-test('each node with what was just read of its power, and what would become of its containers', () => {
+test('each node shows its power state, and what happens to its guests if it fails', () => {
   assert.equal(report.nodes.length, 7);
   const [pve1] = report.nodes;
   assert.deepEqual(
@@ -153,7 +153,7 @@ test('each node with what was just read of its power, and what would become of i
   assert.match(reportMetrics(report), /^proxwarden_node_online\{cluster="home",node="pve1"\} 1$/m);
 });
 
-test('nobody’s words become markup: not on the page, not in Markdown, not among the metrics', () => {
+test('untrusted text never becomes markup in HTML or Markdown', () => {
   const page = reportPage(report);
   assert.equal(page.match(OWN)?.length, 2);
   assert.doesNotMatch(page.replaceAll(OWN, ''), MARKUP);
@@ -180,7 +180,7 @@ test('nobody’s words become markup: not on the page, not in Markdown, not amon
   }
 });
 
-test('html: what is put in is escaped, unless it is HTML', () => {
+test('the html template escapes values that are not HTML', () => {
   assert.equal(
     html`<p title="${'"><b>'}">${[1, html`<i>${"'&"}</i>`, null]}</p>`.text,
     '<p title="&quot;&gt;&lt;b&gt;">1<i>&#39;&amp;</i></p>',
@@ -191,17 +191,17 @@ const PROMTOOL = spawnSync('promtool', ['--version']).status === 0;
 const skip = PROMTOOL ? false : 'there is no promtool here (apt install prometheus)';
 const RULES = 'inventory/example/prometheus/rules.yml';
 
-test('promtool has nothing to say against the metrics', { skip }, () => {
+test('promtool accepts the metrics', { skip }, () => {
   const ran = spawnSync('promtool', ['check', 'metrics'], { input: reportMetrics(report), encoding: 'utf8' });
   assert.deepEqual([ran.status, ran.stdout, ran.stderr], [0, '', '']);
 });
 
-test('promtool takes the rules', { skip }, () => {
+test('promtool accepts the rules', { skip }, () => {
   const ran = spawnSync('promtool', ['check', 'rules', RULES], { encoding: 'utf8' });
   assert.equal(ran.status, 0, ran.stderr);
 });
 
-test('every metric has its words once, in one block, and the rules ask only for what there is', () => {
+test('every metric has one help text and one block, and the rules use only existing metrics', () => {
   const lines = reportMetrics(report).trimEnd().split('\n');
   const named = lines.flatMap((line) => /^# HELP (\S+) \S.*\.$/.exec(line)?.[1] ?? []);
   assert.equal(new Set(named).size, named.length);
@@ -219,7 +219,7 @@ test('every metric has its words once, in one block, and the rules ask only for 
   for (const name of asked) assert.ok(named.includes(name), name);
 });
 
-test('a guest that somebody has stopped stays off when its node dies', () => {
+test('a manually stopped guest stays stopped when its node fails', () => {
   const why = 'stopped by root@pam (qmstop)';
   const audit = report.audit.map((nodeAudit) => ({ ...nodeAudit, off: [{ container: 'desk', why }] }));
   const text = `desk is off, and stays off when ${audit[0]?.node ?? ''} dies: ${why}.`;

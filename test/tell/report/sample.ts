@@ -1,4 +1,4 @@
-/** A report of a small company's cluster: most of it is well, some is not, and a stranger has chosen some of the words. */
+/** A report of a small company's cluster: mostly healthy, with some problems and some hostile text. */
 import { decide } from '../../../lib/decide/decide.ts';
 import { emptyGuestState } from '../../../lib/model/state/state.ts';
 import type { Operation } from '../../../lib/model/operation.ts';
@@ -14,7 +14,7 @@ const DAY = 24 * HOUR;
 export const HOSTILE = `</p><script>alert("x")</script><img src=x onerror='y'> & \u202Etxt \u001b[31m @all | **b**`;
 const NAMES = ['dns', 'database', 'web', 'mail', 'git', 'photos', 'vpn'];
 
-/** Plants the troubles: web fails, mail's backup is old, git has no fence, photos is only watched, vpn waits for a person. */
+/** Injects the problems: web fails, mail's backup is old, git has no fence device, photos is only observed, vpn needs confirmation. */
 function plant(patient: Patient): void {
   const text = healthyInventory()
     .replaceAll(/ct(\d)/g, (_, n: string) => NAMES[Number(n) - 1] ?? '')
@@ -29,7 +29,7 @@ function plant(patient: Patient): void {
   patient.network.forced.set('10.0.0.103:80', 'nothing');
 }
 
-/** The input of the sample. Tests may change it before they make a report. */
+/** The input of the sample. Tests may change it before they build a report. */
 export async function sampleInput(): Promise<ReportInput> {
   let text = '';
   const { facts, diagnosis } = await visit((patient) => {
