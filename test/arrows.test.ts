@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 
-/** The folders of the core, and of each feature. A file imports only from its own layer and from those before it. */
+/** The directories of the core, and of each feature. A file imports only from its own layer and from those before it. */
 const LAYERS = 'util model system inventory pve fence shell state decide observe act tell install cli'.split(
   ' ',
 );
@@ -20,7 +20,7 @@ const FEATURES: Readonly<Record<string, readonly string[]>> = {
   drill: [],
   standby: ['drill'],
   doctor: ['standby'],
-  // A rehearsal begins only if doctor predicts that it can end well.
+  // A rehearsal starts only if doctor predicts that it can succeed.
   rehearsal: ['drill', 'doctor'],
   report: ['doctor'],
   setup: ['doctor'],
@@ -144,7 +144,7 @@ test('the script of a command imports only lib/ and the table of commands', () =
   );
 });
 
-test('the script of a command holds its flags and one call', () => {
+test('the script of a command contains only its flags and one call', () => {
   const withLogic = COMMAND_SCRIPTS.filter((file) => {
     const text = readFileSync(file, 'utf8');
     const declarations = text.match(/^(?:export|const|let|function|async|class)\b/gm) ?? [];

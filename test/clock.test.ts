@@ -8,7 +8,7 @@ function standStill(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 
-test('an answer that came while the process stood still is not late', async (t) => {
+test('a response that arrives while the process is blocked does not time out', async (t) => {
   const server = createServer((_, response) => response.end('in time'));
   await new Promise<void>((resolve) => {
     server.listen(0, '127.0.0.1', resolve);
@@ -18,14 +18,14 @@ test('an answer that came while the process stood still is not late', async (t) 
   const port = typeof address === 'object' ? address?.port : undefined;
   const ask = async (signal?: AbortSignal): Promise<string> =>
     (await fetch(`http://127.0.0.1:${port}/`, signal === undefined ? {} : { signal })).text();
-  // The first question of a process takes longer, so it is asked before.
+  // The first request of a process takes longer, so this one warms up.
   await ask();
   const asked = withDeadline(systemClock, 1_000, undefined, ask);
   standStill(1_600);
   assert.equal(await asked, 'in time');
 });
 
-test('without an answer it ends all the same, and not much later', async () => {
+test('a request without a response still times out promptly', async () => {
   const begun = systemClock.now();
   const silent = withDeadline(systemClock, 300, undefined, () => new Promise(() => undefined));
   standStill(1_000);

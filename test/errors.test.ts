@@ -71,7 +71,7 @@ function spelledOut(source: string): string[] {
   const statements = source.replaceAll(/\s+/g, ' ').match(/\bif \([^;{}]*;/g) ?? [];
   return statements.filter(
     (statement) =>
-      // This takes an interruption for a failed request.
+      // This form mistakes an interruption for a failed request.
       /^if \(!?\(?\w+ instanceof PveError\)?\) (throw|return)\b(?! error\.)/.test(statement) ||
       (/\) throw [\w.]+;$/.test(statement) &&
         /!\([\w.]+ instanceof (?!Error\b)/.test(statement) &&

@@ -12,7 +12,7 @@ function request(file: string, more: Partial<ExecRequest> = {}): ExecRequest {
   return { file, args: [], env: { PATH }, stdin: '', timeoutMs: 5000, ...more };
 }
 
-/** Runs an sh script; `$DIR` in it is its folder. */
+/** Runs an sh script, in which `$DIR` is the script's directory. */
 function run(t: TestContext, body: string, more: Partial<ExecRequest> = {}) {
   const { dir, file } = script(t, 'hook', body);
   return execFile(request(file, { env: { PATH, DIR: dir }, ...more }));
@@ -55,12 +55,12 @@ test('keeps 4096 bytes of each stream without blocking the writer or cutting a c
   assert.equal(result.stderr.length, 4096);
 });
 
-test('a child that does not read its input is no failure', async (t) => {
+test('a child that does not read its input has not failed', async (t) => {
   const result = await run(t, 'exec 0<&-; echo done', { stdin: 'x'.repeat(1024 * 1024) });
   assert.deepEqual(result, { exitCode: 0, stdout: 'done\n', stderr: '', failure: undefined });
 });
 
-test('what cannot be started is a result with a reason', async (t) => {
+test('a program that cannot be started yields a result with a reason', async (t) => {
   const dir = tempFolder(t);
   const plain = join(dir, 'plain');
   writeFileSync(plain, 'no program', { mode: 0o644 });
@@ -83,7 +83,7 @@ test('a child killed by a signal has no exit code but a reason', async (t) => {
   assert.equal(result.failure, 'killed by SIGSEGV');
 });
 
-test('at the timeout the whole process group goes', async (t) => {
+test('a timeout kills the whole process group', async (t) => {
   const { dir, file } = script(t, 'hook', 'sleep 60 & echo $! >"$DIR/pid"; echo begun; wait');
   const started = execFile(request(file, { env: { PATH, DIR: dir }, timeoutMs: 300 }));
   const grandchild = await pidIn(join(dir, 'pid'));
@@ -94,7 +94,7 @@ test('at the timeout the whole process group goes', async (t) => {
   await eventually('the grandchild is gone', () => !lives(grandchild));
 });
 
-test('a child that closed its output but lives is waited for until the timeout', async (t) => {
+test('a child that closes its output but keeps running is awaited until the timeout', async (t) => {
   const start = performance.now();
   const result = await run(t, 'exec >&- 2>&-; sleep 60', { timeoutMs: 200 });
   assert.equal(result.failure, 'timed out after 200 ms');
@@ -113,7 +113,7 @@ test('a grandchild that keeps the pipes open after the exit is not waited for, n
 });
 
 // The two seconds of grace are real, which makes this the longest test here.
-test('SIGKILL ends what ignores SIGTERM', async (t) => {
+test('SIGKILL ends a child that ignores SIGTERM', async (t) => {
   const { dir, file } = script(t, 'hook', `trap '' TERM; echo $$ >"$DIR/pid"; while :; do sleep 0.05; done`);
   const start = performance.now();
   const result = await execFile(request(file, { env: { PATH, DIR: dir }, timeoutMs: 100 }));
@@ -138,7 +138,7 @@ test('an abort kills the group and rejects with the reason', async (t) => {
   assert.equal(existsSync(join(late.dir, 'ran')), false);
 });
 
-test('a child that is stopped together with us has not failed', async (t) => {
+test('a child that is stopped together with its parent has not failed', async (t) => {
   for (const body of [
     'echo $$ >"$DIR/pid"; exec sleep 60',
     'trap "exit 143" TERM; echo $$ >"$DIR/pid"; sleep 60 & wait',
@@ -146,13 +146,13 @@ test('a child that is stopped together with us has not failed', async (t) => {
     const { dir, file } = script(t, 'hook', body);
     const controller = new AbortController();
     const started = execFile(request(file, { env: { PATH, DIR: dir }, signal: controller.signal }));
-    // systemd stops everybody at once, and the child may get the signal first.
+    // systemd stops all processes at once, and the child may get the signal first.
     const pid = await pidIn(join(dir, 'pid'));
     process.kill(pid, 'SIGTERM');
-    await eventually('it is gone', () => !lives(pid));
+    await eventually('the child has exited', () => !lives(pid));
     controller.abort(new Error('stopped by SIGTERM'));
     await assert.rejects(started, { message: 'stopped by SIGTERM' });
-    // If somebody else kills the child, that is its failure all the same.
+    // If another process kills the child, that still counts as a failure.
     rmSync(join(dir, 'pid'));
     const alone = execFile(request(file, { env: { PATH, DIR: dir }, signal: new AbortController().signal }));
     process.kill(await pidIn(join(dir, 'pid')), 'SIGTERM');

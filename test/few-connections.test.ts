@@ -1,4 +1,4 @@
-/** Tests that few connections are made as long as answers come quickly, and that a slow answer holds up no other. */
+/** Tests that fast responses share few connections, and that a slow response delays no other. */
 import assert from 'node:assert/strict';
 import { createServer, type ServerResponse } from 'node:http';
 import { test, type TestContext } from 'node:test';
@@ -9,7 +9,7 @@ import { listen } from './observe/probe-helpers.ts';
 interface Api {
   readonly get: (path: string) => Promise<string>;
   readonly connections: () => number;
-  /** The requests that wait for an answer: those for `/slow`. */
+  /** The pending requests, which are those for `/slow`. */
   readonly slow: ServerResponse[];
 }
 
@@ -29,14 +29,14 @@ async function api(t: TestContext, patienceMs?: number): Promise<Api> {
   return { get, connections: () => connections, slow };
 }
 
-test('quick answers share two connections', async (t) => {
+test('fast responses share two connections', async (t) => {
   const { get, connections } = await api(t, 60_000);
   const answers = await Promise.all(Array.from({ length: 30 }, () => get('/')));
   assert.deepEqual(new Set(answers), new Set(['ok']));
   assert.ok(connections() <= 2, `${connections()} connections`);
 });
 
-test('slow answers hold up no other', async (t) => {
+test('slow responses do not delay other requests', async (t) => {
   const { get, slow } = await api(t);
   const waiting = Array.from({ length: 4 }, () => get('/slow'));
   assert.equal(await get('/'), 'ok');

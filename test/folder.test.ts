@@ -9,7 +9,7 @@ function code(error: unknown): unknown {
   return error instanceof Error && 'code' in error ? error.code : error;
 }
 
-test('folders are made with their parents and their mode; one that is there is left as it is', (t) => {
+test('creates directories with their parents and mode, and leaves an existing one unchanged', (t) => {
   const root = mkdtempSync(join(tmpdir(), 'proxwarden-folder-'));
   t.after(() => rmSync(root, { recursive: true, force: true }));
   const deep = join(root, 'a', 'b', 'c');
@@ -31,8 +31,8 @@ test('folders are made with their parents and their mode; one that is there is l
   assert.throws(() => createDirectory(join(root, 'dangling')));
 });
 
-test('where no folder can be made it ends', (t) => {
-  // With mkdir's own `recursive` this goes on for ever.
+test('fails instead of looping where no directory can be created', (t) => {
+  // With mkdir's `recursive` option, this would loop forever.
   if (!existsSync('/proc/self')) return t.skip('no /proc here');
   assert.throws(
     () => createDirectory('/proc/nope/state'),

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isEndpointOfNode, parseNodeKey } from '../lib/model/cluster/node-key.ts';
 
-test('an endpoint is known as its node by address and by name, IPv6 included', () => {
+test('an endpoint is matched to its node by address or name, including IPv6', () => {
   const node = { name: 'pve1', ip: 'fd00::11' };
   for (const [endpoint, is] of [
     ['https://[fd00::11]:8006', true],

@@ -1,4 +1,4 @@
-/** Random numbers that can be repeated. */
+/** Reproducible random numbers. */
 
 /** mulberry32: from 0 to 1, the same numbers for the same seed. */
 export function numbers(seed: number): () => number {

@@ -1,4 +1,7 @@
-/** Folders and file systems for tests. They are in memory if possible, since every journal write is synced to the disk. */
+/**
+ * Directories and file systems for tests. They are in memory if possible, because every journal write is synced to
+ * disk.
+ */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,14 +9,14 @@ import { join } from 'node:path';
 
 const SHM = '/dev/shm';
 
-/** Makes a new folder, which the caller removes. */
+/** Creates a directory, which the caller removes. */
 export function scratchFolder(prefix: string): string {
   return mkdtempSync(join(existsSync(SHM) ? SHM : tmpdir(), `proxwarden-${prefix}-`));
 }
 
 export interface OwnDisk {
   readonly dir: string;
-  /** Mounts it again with this option. */
+  /** Remounts the file system with this option. */
   remount(how: 'ro' | 'rw'): void;
 }
 

@@ -1,4 +1,4 @@
-/** Tests command lines of our own. shell/ssh tests that words arrive unchanged in bash, dash and BusyBox. */
+/** Tests local shell commands. shell/ssh tests that arguments arrive unchanged in bash, dash and BusyBox. */
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,7 +10,10 @@ const AROUND = { env: { PATH: '/usr/bin:/bin', ONLY: 'this' }, timeoutMs: 60_000
 const SLEEPS = 'sleep 60 & echo $! >"$1"; wait';
 
 async function pidIn(file: string): Promise<number> {
-  await eventually('it has begun', () => existsSync(file) && readFileSync(file, 'utf8').endsWith('\n'));
+  await eventually(
+    'the command has started',
+    () => existsSync(file) && readFileSync(file, 'utf8').endsWith('\n'),
+  );
   return Number(readFileSync(file, 'utf8'));
 }
 
@@ -18,14 +21,14 @@ function pidFile(t: TestContext): string {
   return join(tempFolder(t), 'a b');
 }
 
-test('a list is several words, and nothing is inherited', async () => {
+test('an array expands to several arguments, and no environment is inherited', async () => {
   const $ = sh(AROUND);
   const odd = [`a'b`, '', '$HOME `id`'];
   const { stdout, failure } = await $`printf '%s|' ${odd} ${'x y'}:; echo "$ONLY,$HOME"`;
   assert.deepEqual([stdout, failure], [`a'b||$HOME \`id\`|x y:|this,\n`, null]);
 });
 
-test('a failure is a line: what it has said, or how it has ended', async () => {
+test("a failure is one line with the command's output or exit status", async () => {
   const $ = sh(AROUND);
   const failures: (string | null)[] = [];
   for (const script of ['echo no >&2; exit 3', 'exit 4']) failures.push((await $`sh -c ${script}`).failure);
@@ -33,12 +36,12 @@ test('a failure is a line: what it has said, or how it has ended', async () => {
   assert.deepEqual(failures, ['no', 'exit 4', 'spawn sh ENOENT']);
 });
 
-test('at its limit, and at an abort, it goes with all that it has started', async (t) => {
+test('a timeout or an abort kills the command and all its children', async (t) => {
   const late = pidFile(t);
   const { timedOut, failure } = await sh({ ...AROUND, timeoutMs: 300 })`sh -c ${SLEEPS} sh ${late}`;
   assert.deepEqual([timedOut, failure], [true, 'timed out after 300 ms']);
   const left = await pidIn(late);
-  await eventually('nothing of it is left', () => !lives(left));
+  await eventually('the child has exited', () => !lives(left));
 
   const file = pidFile(t);
   const controller = new AbortController();
@@ -47,6 +50,6 @@ test('at its limit, and at an abort, it goes with all that it has started', asyn
   const child = await pidIn(file);
   controller.abort(new Error('stopped'));
   await assert.rejects(running, { message: 'stopped' });
-  await eventually('nothing of it is left', () => !lives(child));
+  await eventually('the child has exited', () => !lives(child));
   await assert.rejects($`true`, { message: 'stopped' });
 });

@@ -84,7 +84,7 @@ for (const version of ['TLSv1.2', 'TLSv1.3'] as const) {
     assert.ok(server.handshakes() >= 4);
   });
 
-  test(`fingerprint, ${version}: another certificate gets not a byte, also after a session with the right one`, async (t) => {
+  test(`fingerprint, ${version}: a server with another certificate receives no data, even after a valid session`, async (t) => {
     const [right, wrong] = [await identity(), await identity()];
     const server = await api(t, right, version, true);
     const get = await connectionTo(t, server.endpoint, { kind: 'fingerprint', sha256: [fingerprint(right)] });
@@ -113,7 +113,7 @@ for (const version of ['TLSv1.2', 'TLSv1.3'] as const) {
 }
 
 for (const version of ['TLSv1.2', 'TLSv1.3'] as const)
-  test(`${version}: the server of these tests does resume sessions, also after its certificate has changed`, async (t) => {
+  test(`${version}: the test server resumes sessions, even after its certificate has changed`, async (t) => {
     const [right, wrong] = [await identity(), await identity()];
     const server = await api(t, right, version, true);
     const session = await handshake(server);
@@ -139,7 +139,7 @@ async function handshake({ endpoint }: Api, session?: Buffer): Promise<Buffer> {
   return kept.at(-1) ?? Buffer.alloc(0);
 }
 
-test('fingerprint: of several pinned certificates each is accepted, others are not', async (t) => {
+test('fingerprint: accepts each of several pinned certificates, and no other', async (t) => {
   const [one, two, stranger] = [await identity(), await identity(), await identity()];
   const tls: Tls = { kind: 'fingerprint', sha256: [fingerprint(one), fingerprint(two).toLowerCase()] };
   for (const id of [one, two]) {
@@ -151,7 +151,7 @@ test('fingerprint: of several pinned certificates each is accepted, others are n
   assert.equal(foreign.bytes(), 0);
 });
 
-test('ca: a certificate of that authority for that address, and no other', async (t) => {
+test('ca: accepts only a certificate from that authority for that address', async (t) => {
   const authority = await identity({ isCa: true, common: 'authority' });
   const stranger = await identity({ isCa: true, common: 'stranger' });
   const file = join(tempFolder(t), 'ca.pem');
@@ -173,7 +173,7 @@ test('ca: a certificate of that authority for that address, and no other', async
   assert.deepEqual([foreign.bytes(), elsewhere.bytes()], [0, 0]);
 });
 
-test('ca: a file that is missing or holds no certificate', async (t) => {
+test('ca: refuses a file that is missing or contains no certificate', async (t) => {
   const dir = tempFolder(t);
   const missing = join(dir, 'missing.pem');
   const runtime = systemRuntime();
@@ -189,7 +189,7 @@ test('ca: a file that is missing or holds no certificate', async (t) => {
   );
 });
 
-test('system roots refuse a self-signed certificate, insecure takes it', async (t) => {
+test('system roots refuse a self-signed certificate, and insecure accepts it', async (t) => {
   const server = await api(t, await identity());
   await assert.rejects((await connectionTo(t, server.endpoint, { kind: 'system' }))(), {
     code: 'DEPTH_ZERO_SELF_SIGNED_CERT',
@@ -198,11 +198,11 @@ test('system roots refuse a self-signed certificate, insecure takes it', async (
   assert.equal(await (await connectionTo(t, server.endpoint, { kind: 'insecure' }))(), 'ok');
 });
 
-test('an endpoint without TLS is refused whatever the inventory says about certificates', async () => {
+test('an endpoint without TLS is refused, regardless of the TLS settings', async () => {
   await assert.rejects(systemRuntime().dispatcher('http://127.0.0.1:8006', { kind: 'insecure' }), InputError);
 });
 
-test('connections are kept for the next request, at most eight at a time', async (t) => {
+test('connections are reused, with at most eight at a time', async (t) => {
   const id = await identity();
   const server = await api(t, id);
   const get = await connectionTo(t, server.endpoint, { kind: 'fingerprint', sha256: [fingerprint(id)] });
@@ -216,7 +216,7 @@ test('connections are kept for the next request, at most eight at a time', async
   assert.ok(server.handshakes() <= 8);
 });
 
-test('the rest of the runtime', async (t) => {
+test('the runtime provides random ids, checks and an HTTP client that verifies certificates', async (t) => {
   const runtime = systemRuntime();
   assert.match(runtime.randomHex(8), /^[0-9a-f]{16}$/);
   assert.notEqual(runtime.randomHex(8), runtime.randomHex(8));

@@ -15,7 +15,7 @@ import {
 } from '../lib/util/units.ts';
 import { fc } from './seeded.ts';
 
-test('durations are read', () => {
+test('parses durations', () => {
   const cases: readonly [string, number][] = [
     ['500ms', 500],
     ['90s', 90_000],
@@ -28,7 +28,7 @@ test('durations are read', () => {
   for (const [text, ms] of cases) assert.equal(parseDuration(text), ms, text);
 });
 
-test('anything else is refused with an example', () => {
+test('refuses an invalid duration with an example', () => {
   for (const text of [
     '',
     '90',
@@ -49,7 +49,7 @@ test('anything else is refused with an example', () => {
   assert.throws(() => parseDuration('90'), { hint: /90s/ });
 });
 
-test('durations are written with two units at most', () => {
+test('formats durations with at most two units', () => {
   const cases: readonly [number, string][] = [
     [0, '0 s'],
     [0.4, '0 s'],
@@ -72,7 +72,7 @@ test('durations are written with two units at most', () => {
   for (const [ms, text] of cases) assert.equal(formatDuration(ms), text, String(ms));
 });
 
-test('a written duration never shows a full smaller unit', () => {
+test('a formatted duration never shows a full smaller unit', () => {
   fc.assert(
     fc.property(fc.integer({ min: 0, max: 10 ** 11 }), (ms) => {
       assert.doesNotMatch(formatDuration(ms), /\b60 s|\b60 min|\b24 h/);
@@ -96,7 +96,7 @@ test('the pattern for editors accepts what parseDuration accepts', () => {
   );
 });
 
-test('sizes are written for people', () => {
+test('formats sizes with units', () => {
   assert.equal(formatSize(0), '0 B');
   assert.equal(formatSize(1023), '1023 B');
   assert.equal(formatSize(1024), '1 KiB');
@@ -108,7 +108,7 @@ test('sizes are written for people', () => {
   assert.equal(formatSize(Number.NaN), 'unknown');
 });
 
-test('a registered secret disappears in all its forms, inside any text', () => {
+test('a registered secret is redacted in all its encodings, inside any text', () => {
   const secret = 'root@pam!cli=s3cr+t/v"lue zürich';
   registerSecret(secret);
   const url = `https://x/?q=${encodeURIComponent(secret)}&r=${new URLSearchParams({ r: secret }).toString().slice(2)}`;
@@ -123,7 +123,7 @@ test('a registered secret disappears in all its forms, inside any text', () => {
   assert.equal(redact('nothing of the kind'), 'nothing of the kind');
 });
 
-test('a secret that contains another one goes as a whole', () => {
+test('a secret that contains another one is redacted as a whole', () => {
   registerSecret('hunter2222');
   registerSecret('hunter2222-longer');
   assert.equal(redact('x hunter2222-longer y hunter2222'), 'x *** y ***');
@@ -135,7 +135,7 @@ test('empty and tiny values are not masked, so that output stays readable', () =
   assert.equal(redact('about'), 'about');
 });
 
-test('a moment by this machine’s clock: with the date unless it is today, and beside how long ago', (t) => {
+test('formats a time in the local zone, with its age, and with the date unless it is today', (t) => {
   const zone = process.env['TZ'];
   t.after(() => (process.env['TZ'] = zone));
   process.env['TZ'] = 'Europe/Berlin';

@@ -1,4 +1,7 @@
-/** Runs the steps of the release workflow, with a `docker` that only notes its calls, and a `gh` as strict as the genuine one. */
+/**
+ * Runs the steps of the release workflow, with a `docker` that only records its calls, and a `gh` as strict as the real
+ * one.
+ */
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import {
@@ -17,13 +20,10 @@ import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { readWorkflow, runWorkflow, type JobRan } from './workflow.ts';
 
-const skip = spawnSync('dpkg-deb', ['--version']).status !== 0 && 'there is no dpkg-deb here';
+const skip = spawnSync('dpkg-deb', ['--version']).status !== 0 && 'needs dpkg-deb';
 
 /** The files that the packages are made of. */
-const NEEDED =
-  '.github LICENSE README.md dist docs inventory lib package.json scripts'.split(
-    ' ',
-  );
+const NEEDED = '.github LICENSE README.md dist docs inventory lib package.json scripts'.split(' ');
 
 const FAKES = {
   docker: '[ "$1" != save ] || echo "an image of $2"',
@@ -50,7 +50,7 @@ for file; do cp -- "$file" "$ASSETS/$(basename "$file" | sed 's/[^A-Za-z0-9._+-]
 };
 
 test(
-  'a tag becomes a release with packages, images and checksums; a wrong one becomes nothing',
+  'a tag creates a release with packages, images and checksums, and a wrong tag creates nothing',
   { skip },
   async (t) => {
     const folder = mkdtempSync(join(tmpdir(), 'proxwarden-release-'));
@@ -78,7 +78,7 @@ test(
           PATH: `${bin}:${process.env['PATH'] ?? ''}`,
           GITHUB_REF_NAME: tag,
           SOURCE_DATE_EPOCH: '1766000000',
-          // To pack tightly would take three seconds each time.
+          // Compression would take three seconds each time.
           DPKG_DEB_COMPRESSOR_LEVEL: '0',
           ASSETS: join(folder, name),
           ...more,
@@ -128,7 +128,7 @@ function rename(file: string, version: string, built: string): void {
     writeFileSync(file, text.replaceAll(`"${version}"`, JSON.stringify(built)));
 }
 
-/** Checks the files for download, and that the checksums fit them under the names that they have there. */
+/** Checks the release assets, and that the checksums match them under their download names. */
 function offers(assets: string, version: string, debian = version): void {
   const files = [
     `proxwarden-${version}-image-amd64.tar.gz`,

@@ -29,7 +29,7 @@ export function readWorkflow(name: string): z.infer<typeof Workflow> {
 }
 
 export interface Situation {
-  /** A temporary folder. The job's work tree is inside. */
+  /** A temporary directory. The job's work tree is inside. */
   readonly folder: string;
   /** `inputs.container` and the like. */
   readonly contexts: Readonly<Record<string, string>>;
@@ -69,7 +69,7 @@ export async function runWorkflow(name: string, situation: Situation): Promise<J
       instead();
       continue;
     }
-    assert.ok(step.run !== undefined, `nothing stands for ${step.uses ?? 'this step'}`);
+    assert.ok(step.run !== undefined, `no replacement for ${step.uses ?? 'this step'}`);
     assert.ok(!step.run.includes('${{'), 'an expression in a script is an injection');
     const script = file('sh');
     writeFileSync(script, step.run);

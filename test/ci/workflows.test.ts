@@ -1,6 +1,6 @@
 /**
- * Runs the workflows as GitHub would, for an inventory in a repository of its own with the tool as an installed package. The
- * steps run against the lab, a bare repository and a GitHub on loopback.
+ * Runs the workflows as GitHub would, for an inventory in a separate repository with ProxWarden as an installed
+ * package. The steps run against the lab, a bare repository and a fake GitHub API on loopback.
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -24,7 +24,7 @@ import { readWorkflow, runWorkflow, type JobRan, type Situation } from './workfl
 const FOLDER = join('.github', 'workflows');
 const NAMES = readdirSync(FOLDER).map((name) => name.replace(/\.yml$/, ''));
 
-test('the workflows are valid, pinned by SHA, and have no more rights than they need', async () => {
+test('the workflows are valid, pinned by SHA, and have only the permissions that they need', async () => {
   const lint = await createLinter();
   assert.deepEqual(NAMES.toSorted(), [
     'audit',
@@ -68,7 +68,7 @@ const git = (cwd: string, ...words: string[]): string =>
     stdio: ['ignore', 'pipe', 'pipe'],
   }).trim();
 
-test('an inventory in a repository of its own, with the tool from its package', async (t) => {
+test('the workflows run in a separate inventory repository, with the installed package', async (t) => {
   const stage = await openInside(t, { speed: 20 });
   const [bare, work] = [join(stage.folder, 'bare.git'), join(stage.folder, 'work')];
   const state = join(stage.folder, 'ci-state');
@@ -153,7 +153,7 @@ test('an inventory in a repository of its own, with the tool from its package', 
   const edit = (change: (text: string) => string) => (): void =>
     writeFileSync(file, change(readFileSync(file, 'utf8')));
 
-  await t.test('inventory: one comment that is kept up to date, in words', async () => {
+  await t.test('inventory: keeps one comment up to date', async () => {
     const off = edit((text) => text.replace('auto: true', 'auto: false'));
     const first = await pull(7, 'me/inventory', off);
     assert.equal(first.code, 0, says(first));
@@ -163,7 +163,7 @@ test('an inventory in a repository of its own, with the tool from its package', 
   });
 
   await t.test(
-    'audit: what the pull request would change if a node died, in a comment of its own',
+    'audit: reports the effect of a pull request on node failures in a separate comment',
     async () => {
       git(work, 'push', '--quiet', 'origin', 'HEAD:refs/pull/7/merge');
       const ran = await job('audit', {
@@ -176,7 +176,7 @@ test('an inventory in a repository of its own, with the tool from its package', 
     },
   );
 
-  await t.test('inventory: the comment of before says that it is not valid any more', async () => {
+  await t.test('inventory: updates the earlier comment when the inventory becomes invalid', async () => {
     const broken = await pull(
       7,
       'me/inventory',
@@ -187,32 +187,30 @@ test('an inventory in a repository of its own, with the tool from its package', 
     assert.deepEqual(github.writes.splice(0), ['PATCH /issues/comments/1']);
   });
 
-  await t.test(
-    'inventory, from a fork: nothing of it is run, nothing is written, the summary says it',
-    async () => {
-      const trace = join(stage.folder, 'was-run');
-      const ran = await pull(8, 'stranger/inventory', () => {
-        const evil = `#!/bin/sh\ntouch ${trace}\n`;
-        for (const name of readdirSync(join(work, 'inventory', 'hooks')))
-          writeFileSync(join(work, 'inventory', 'hooks', name), evil);
-        writeFileSync(join(work, 'inventory', '::error::x.yaml'), 'x: [\n');
-        writeFileSync(
-          join(work, 'package.json'),
-          `{ "scripts": { "preinstall": "touch ${trace}" }, "dependencies": { "proxwarden": "file:x" } }`,
-        );
-      });
-      assert.equal(ran.code, 2, says(ran));
-      assert.match(ran.summary, /not valid/);
-      assert.deepEqual([existsSync(trace), github.writes], [false, []]);
-      // The pull request shows the line. The file's name is no order to the runner: elsewhere it stands between two marks.
-      assert.match(
-        ran.log,
-        /^::error file=inventory\/%3A%3Aerror%3A%3Ax\.yaml,line=2,col=\d+,title=proxwarden validate::/m,
+  await t.test('inventory: for a fork, runs and writes nothing, and reports in the summary', async () => {
+    const trace = join(stage.folder, 'was-run');
+    const ran = await pull(8, 'stranger/inventory', () => {
+      const evil = `#!/bin/sh\ntouch ${trace}\n`;
+      for (const name of readdirSync(join(work, 'inventory', 'hooks')))
+        writeFileSync(join(work, 'inventory', 'hooks', name), evil);
+      writeFileSync(join(work, 'inventory', '::error::x.yaml'), 'x: [\n');
+      writeFileSync(
+        join(work, 'package.json'),
+        `{ "scripts": { "preinstall": "touch ${trace}" }, "dependencies": { "proxwarden": "file:x" } }`,
       );
-      assert.match(ran.log, /^::stop-commands::([0-9a-f]{32})$[\s\S]*::error::x[\s\S]*^::\1::$/m);
-      assert.match(ran.log, /a pull request of a fork: its job may not comment/);
-    },
-  );
+    });
+    assert.equal(ran.code, 2, says(ran));
+    assert.match(ran.summary, /not valid/);
+    assert.deepEqual([existsSync(trace), github.writes], [false, []]);
+    // The pull request is annotated. Elsewhere the file name is between two markers, so the runner cannot read it as
+    // a command.
+    assert.match(
+      ran.log,
+      /^::error file=inventory\/%3A%3Aerror%3A%3Ax\.yaml,line=2,col=\d+,title=proxwarden validate::/m,
+    );
+    assert.match(ran.log, /^::stop-commands::([0-9a-f]{32})$[\s\S]*::error::x[\s\S]*^::\1::$/m);
+    assert.match(ran.log, /a pull request of a fork: its job may not comment/);
+  });
 
   const dispatch = async (inputs: Record<string, string>): Promise<JobRan> =>
     job('failover', {
@@ -222,7 +220,7 @@ test('an inventory in a repository of its own, with the tool from its package', 
     });
 
   await t.test(
-    'check-and-failover: a run, with its summary; a state in the work tree is refused',
+    'check-and-failover: writes a summary, and refuses a state directory in the work tree',
     async () => {
       const ran = await job('check-and-failover');
       assert.equal(ran.code, 0, says(ran));
@@ -234,7 +232,7 @@ test('an inventory in a repository of its own, with the tool from its package', 
   );
 
   await t.test(
-    'failover: plan first, then exactly that by its id, and only with the name typed',
+    'failover: creates a plan, then executes it by id once the guest name is confirmed',
     async () => {
       const shown = await dispatch({ container: 'db', mode: 'plan', target: 'pve3' });
       assert.equal(shown.code, 0, says(shown));
@@ -271,7 +269,7 @@ test('an inventory in a repository of its own, with the tool from its package', 
     },
   );
 
-  await t.test('drift: a pull request that writes the new home, and nothing else', async () => {
+  await t.test('drift: opens a pull request that changes only the home node', async () => {
     const ran = await job('drift');
     assert.equal(ran.code, 0, says(ran));
     assert.deepEqual(github.writes.splice(0), ['POST /pulls']);
@@ -286,21 +284,27 @@ test('an inventory in a repository of its own, with the tool from its package', 
     assert.deepEqual(changed, ['+    home: pve3']);
   });
 
-  await t.test('drift: an issue where no pull request may be opened; closed when it is merged', async () => {
-    // The repository doesn't let jobs open pull requests.
-    for (const one of github.things) one.state = 'closed';
-    github.pullsAllowed = false;
-    const branch = git(work, 'rev-parse', 'origin/proxwarden/drift');
-    assert.equal((await job('drift')).code, 0);
-    assert.deepEqual(github.writes.splice(0), ['POST /pulls', 'POST /issues']);
-    git(work, 'fetch', '--quiet', 'origin');
-    const same = git(work, 'rev-parse', 'origin/proxwarden/drift');
-    assert.equal(same, branch, 'the same again is not pushed again');
+  await t.test(
+    'drift: opens an issue if pull requests are not allowed, and closes it after the merge',
+    async () => {
+      // The repository doesn't let jobs open pull requests.
+      for (const one of github.things) one.state = 'closed';
+      github.pullsAllowed = false;
+      const branch = git(work, 'rev-parse', 'origin/proxwarden/drift');
+      assert.equal((await job('drift')).code, 0);
+      assert.deepEqual(github.writes.splice(0), ['POST /pulls', 'POST /issues']);
+      git(work, 'fetch', '--quiet', 'origin');
+      const same = git(work, 'rev-parse', 'origin/proxwarden/drift');
+      assert.equal(same, branch, 'an unchanged branch must not be pushed again');
 
-    git(work, 'push', '--quiet', 'origin', 'origin/proxwarden/drift:main');
-    const merged = await job('drift');
-    assert.equal(merged.code, 0, says(merged));
-    const issue = github.things.find(({ kind }) => kind === 'issue');
-    assert.deepEqual([github.writes.splice(0), issue?.state], [[`PATCH /issues/${issue?.number}`], 'closed']);
-  });
+      git(work, 'push', '--quiet', 'origin', 'origin/proxwarden/drift:main');
+      const merged = await job('drift');
+      assert.equal(merged.code, 0, says(merged));
+      const issue = github.things.find(({ kind }) => kind === 'issue');
+      assert.deepEqual(
+        [github.writes.splice(0), issue?.state],
+        [[`PATCH /issues/${issue?.number}`], 'closed'],
+      );
+    },
+  );
 });

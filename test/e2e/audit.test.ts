@@ -1,4 +1,4 @@
-/** Tests `audit --with`: it shows the effect of an inventory's change, but runs nothing from it and asks no new host. */
+/** Tests `audit --with`: it shows the effect of an inventory change, but runs no new hook and contacts no new host. */
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -7,12 +7,12 @@ import { test } from 'node:test';
 import { openInside } from './in-process.ts';
 import { told } from './stage.ts';
 
-test('a change is weighed, and nothing of it is run', async (t) => {
+test('audit --with evaluates a change without running its hooks or contacting its hosts', async (t) => {
   const stage = await openInside(t);
   const [folder, trace] = [join(stage.folder, 'change'), join(stage.folder, 'trace')];
   mkdirSync(folder);
   cpSync(join(stage.dir, 'hooks'), join(folder, 'hooks'), { recursive: true });
-  // These new addresses would notice a request: an API, a check and a canary.
+  // This server counts requests to the new addresses: an endpoint, a check and a canary.
   let heard = 0;
   const stranger = createServer((socket) => {
     heard += 1;

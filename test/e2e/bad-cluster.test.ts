@@ -1,4 +1,4 @@
-/** Tests problems with the API and its token: each is explained in a sentence, and nothing is left half-done. */
+/** Tests problems with the API and its token: each gets a clear message, and nothing is left half-done. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
@@ -24,7 +24,7 @@ async function listen(server: Server, t: { after(end: () => void): void }): Prom
 }
 
 describe('the API', { concurrency: 2 }, () => {
-  test('a wrong token: refused in words that name it, never its secret', async (t) => {
+  test('reports a wrong token by its name, without its secret', async (t) => {
     const stage = await openInside(t, { speed: 20 });
     const wrong = tokenSecret(1);
     keepSecret(wrong);
@@ -48,7 +48,7 @@ describe('the API', { concurrency: 2 }, () => {
     assertUntouched(stage);
   });
 
-  test('an endpoint that refuses, that is no Proxmox VE, or has another certificate', async (t) => {
+  test('reports an endpoint that refuses connections, is not Proxmox VE, or has another certificate', async (t) => {
     const stage = await openInside(t, { speed: 20 });
     const answer = (_: unknown, response: { end(text: string): void }): void =>
       response.end('<html>hello</html>');
@@ -146,20 +146,20 @@ describe('the API', { concurrency: 2 }, () => {
       '/sdn/zones/localnetwork',
       'SDN.Use',
       4,
-      // PVE leaves out of its list what the token may not use. A task that gets so far reports the reason itself
+      // Proxmox VE lists only the bridges that the token may use. A task that gets this far reports the reason itself
       // (task.test.ts).
       /there is no bridge vmbr0 for net0[^]*a token without SDN\.Use on it does not see it/,
     ],
   ];
   for (const [path, privilege, code, says] of PRIVILEGES)
-    test(`a token without ${privilege} on ${path}: it is named, and the original runs on`, async (t) => {
+    test(`reports that the token lacks ${privilege} on ${path}, and leaves the original running`, async (t) => {
       const stage = await openInside(t, { speed: 30, world: without(path, privilege) });
       const ran = await stage.run('failover', 'dns', '--planned');
       assert.equal(ran.code, code, told(ran));
       assert.match(ran.stderr, says, told(ran));
       assertUntouched(stage);
       assert.deepEqual(stage.running(), ['db', 'dns', 'web', 'wiki']);
-      // Everything was undone, so nothing is left for a person to clean up.
+      // Everything was rolled back, so there is nothing to clean up.
       if (code === 1) assert.match((await stage.run('status', 'dns')).stdout, /failover dns: cancelled$/m);
     });
 });

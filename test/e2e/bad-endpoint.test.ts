@@ -1,4 +1,4 @@
-/** Puts endpoints of every bad kind in front of the good ones. The good ones are used, and each bad one gets one sentence. */
+/** Lists faulty endpoints of every kind before the working ones, which must still be used. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
@@ -13,13 +13,13 @@ const JSON_HEAD = 'HTTP/1.1 200 OK\r\ncontent-type: application/json\r\n';
 
 /** How the endpoint handles a request after the TLS handshake. */
 const AFTER_TLS: Readonly<Record<string, (socket: Socket) => void>> = {
-  'never answers': () => undefined,
+  'never responds': () => undefined,
   'a web page': (socket) =>
     socket.end('HTTP/1.1 200 OK\r\ncontent-type: text/html\r\n\r\n<html>router</html>'),
   'a bad gateway': (socket) =>
     socket.end('HTTP/1.1 502 Bad Gateway\r\ncontent-type: text/html\r\ncontent-length: 5\r\n\r\nnginx'),
-  'cut JSON': (socket) => socket.end(`${JSON_HEAD}content-length: 9\r\n\r\n{"data":[`),
-  'cut body': (socket) => socket.end(`${JSON_HEAD}content-length: 999\r\n\r\n{"data":[`),
+  'truncated JSON': (socket) => socket.end(`${JSON_HEAD}content-length: 9\r\n\r\n{"data":[`),
+  'truncated body': (socket) => socket.end(`${JSON_HEAD}content-length: 999\r\n\r\n{"data":[`),
   'a redirect': (socket) =>
     socket.end('HTTP/1.1 302 Found\r\nlocation: https://127.0.0.1:1/\r\ncontent-length: 0\r\n\r\n'),
   'no HTTP': (socket) => socket.end('220 mail.example ESMTP\r\n'),
@@ -57,8 +57,8 @@ async function listening(server: Server, sockets: Set<Socket>): Promise<number> 
   return typeof address === 'object' && address !== null ? address.port : 0;
 }
 
-describe('bad endpoints among good ones', () => {
-  test('check and check-and-failover are served by the good ones; check says one sentence of each bad one', async (t) => {
+describe('faulty endpoints among working ones', () => {
+  test('runs use the working endpoints, and check prints one warning per faulty endpoint', async (t) => {
     const stage = await openInside(t, { speed: 20 });
     const tls = await labCertificate(join(stage.dir, '.lab'), Date.now());
     const sockets = new Set<Socket>();
@@ -95,7 +95,7 @@ describe('bad endpoints among good ones', () => {
       assert.equal(ran.code, 0, told(ran));
       assert.match(ran.stdout, /4 of 4 containers healthy|healthy/, told(ran));
       const lines = ran.stderr.trimEnd().split('\n');
-      // Cron runs this every minute, and it does not report a dead endpoint each time.
+      // Cron runs this command every minute, so it does not warn about failed endpoints.
       if (command === 'check-and-failover') assert.equal(ran.stderr, '');
       else assert.equal(lines.length, ports.size, told(ran));
       for (const [name, port] of command === 'check' ? ports : []) {
@@ -103,7 +103,7 @@ describe('bad endpoints among good ones', () => {
         assert.equal(about.length, 1, `${name} (port ${port}): ${told(ran)}`);
         assert.match(about[0] ?? '', /^warning: cluster home: /, told(ran));
       }
-      // The endpoint was asked once for its view, and never again in this run. It never got an order.
+      // The endpoint was only asked for the cluster status. It never received a write request.
       assert.ok(
         requests.every((line) => line === 'GET /api2/json/cluster/status HTTP/1.1'),
         requests.join('\n'),

@@ -1,4 +1,4 @@
-/** Tests wrong inventories, names and flags: one clear sentence, exit 2, and nothing touched. */
+/** Tests invalid inventories, names and flags: one clear message, exit code 2, and no change. */
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -13,7 +13,7 @@ interface Place {
   readonly state: string;
 }
 
-/** A folder with the example's inventory, changed; no lab behind it. */
+/** Creates a directory with an edited example inventory. No lab is running for it. */
 function inventory(t: TestContext, edit: (yaml: string) => string = (yaml) => yaml): Place {
   const folder = mkdtempSync(join(tmpdir(), 'proxwarden-e2e-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
@@ -27,19 +27,19 @@ function inventory(t: TestContext, edit: (yaml: string) => string = (yaml) => ya
 const refused = async (place: Place, words: readonly string[], code: number, says: RegExp): Promise<void> => {
   const ran = await inProcess([...words, '--inventory', place.dir, '--state', place.state]);
   assertRefused(ran, code, says);
-  assert.ok(!existsSync(join(place.state, 'state.json')), 'the state is touched');
+  assert.ok(!existsSync(join(place.state, 'state.json')), 'the state must not be written');
 };
 
-/** A person's mistakes in the file, and their messages. Line and column are those of the mistake. */
+/** Typical mistakes and their messages, which give the line and column of the mistake. */
 const MISTAKES: readonly (readonly [string, (yaml: string) => string, RegExp])[] = [
-  ['not YAML', (y) => y.replace('cluster: home', 'cluster: "home'), /home\.yaml:\d+:\d+: is not YAML/],
+  ['invalid YAML', (y) => y.replace('cluster: home', 'cluster: "home'), /home\.yaml:\d+:\d+: is not YAML/],
   [
-    'a vmid twice',
+    'a duplicate vmid',
     (y) => y.replace('vmid: 103', 'vmid: 101'),
     /home\.yaml:\d+:11: containers\.db\.vmid: vmid 101 is already used by dns/,
   ],
   [
-    'a name twice',
+    'a duplicate name',
     (y) => y.replace('  db:\n', '  dns:\n'),
     /home\.yaml:\d+:3: containers\.dns: is given twice \(first in line \d+\)/,
   ],
@@ -49,7 +49,7 @@ const MISTAKES: readonly (readonly [string, (yaml: string) => string, RegExp])[]
     /home\.yaml:\d+:5: defaults\.backup\.maxage: is an unknown key → did you mean maxAge\?/,
   ],
   [
-    'a bad duration',
+    'an invalid duration',
     (y) => y.replace('interval: 10s', 'interval: a minute'),
     /home\.yaml:\d+:13: defaults\.interval: is not a duration → write a whole number with a unit/,
   ],
@@ -61,12 +61,12 @@ const MISTAKES: readonly (readonly [string, (yaml: string) => string, RegExp])[]
 ];
 
 for (const [what, edit, says] of MISTAKES)
-  test(`inventory: ${what}`, async (t) => {
+  test(`refuses an inventory with ${what}`, async (t) => {
     const place = inventory(t, edit);
     for (const command of ['validate', 'check-and-failover']) await refused(place, [command], 2, says);
   });
 
-test('inventory: all problems are told at once, each with its place', async (t) => {
+test('reports all inventory problems at once, each with its position', async (t) => {
   const { dir, state } = inventory(t, (y) =>
     y.replace('10s', 'sixty').replace('maxAge: 24h', 'maxAge: 24 hours'),
   );
@@ -75,7 +75,7 @@ test('inventory: all problems are told at once, each with its place', async (t) 
   assert.match(ran.stderr, /:\d+:\d+: defaults\.interval: .*\n.*:\d+:\d+: defaults\.backup\.maxAge: .*\n$/);
 });
 
-test('inventory: a folder that is missing, empty, or named in the environment', async (t) => {
+test('refuses a missing or empty inventory directory, and honors PROXWARDEN_INVENTORY', async (t) => {
   const { dir, state } = inventory(t);
   const missing = join(dir, 'nowhere');
   await refused({ dir: missing, state }, ['check'], 2, /nowhere: the inventory folder does not exist/);
@@ -95,7 +95,7 @@ test('inventory: a folder that is missing, empty, or named in the environment', 
   assertRefused(here, 2, /\/inventory: the inventory folder does not exist/);
 });
 
-test('names that the inventory does not have', async (t) => {
+test('refuses names that are not in the inventory', async (t) => {
   const place = inventory(t, (yaml) => yaml.replaceAll(/ +- manual.*\n/g, ''));
   mkdirSync(join(place.dir, '.lab'));
   writeFileSync(
@@ -135,7 +135,7 @@ test('names that the inventory does not have', async (t) => {
   );
 });
 
-test('flags that make no sense', async (t) => {
+test('refuses invalid flags and arguments', async (t) => {
   const place = inventory(t);
   mkdirSync(join(place.dir, '.lab'));
   writeFileSync(
@@ -170,7 +170,7 @@ test('flags that make no sense', async (t) => {
   );
 });
 
-test('tokens that are missing, unreadable, or open to others', async (t) => {
+test('refuses a token that is missing, malformed or readable by other users', async (t) => {
   const place = inventory(t);
   await refused(
     place,

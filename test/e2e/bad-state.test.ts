@@ -1,4 +1,4 @@
-/** Tests a state folder that can't be trusted or written: nothing is lost, and nothing is asked of the cluster. */
+/** Tests a corrupt or unwritable state directory: nothing is lost, and no task is started in the cluster. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import {
@@ -19,8 +19,8 @@ import { inProcess, openInside } from './in-process.ts';
 import { assertRefused } from './stage.ts';
 import { tasksOf } from './tasks.ts';
 
-describe('a state folder', { concurrency: 3 }, () => {
-  test('a state file that is corrupt or of a newer version is refused and left as it is', async (t) => {
+describe('the state directory', { concurrency: 3 }, () => {
+  test('a corrupt or newer state file is refused and left unchanged', async (t) => {
     const stage = await openInside(t);
     const good = await stage.run('check-and-failover');
     assert.equal(good.code, 0, good.stderr);
@@ -40,15 +40,15 @@ describe('a state folder', { concurrency: 3 }, () => {
         ['ack', 'dns'],
       ]) {
         assertRefused(await stage.run(...words), 1, says);
-        assert.equal(readFileSync(file, 'utf8'), wrong, 'it is as it was');
+        assert.equal(readFileSync(file, 'utf8'), wrong, 'the file must be unchanged');
       }
     }
-    assert.deepEqual(await tasksOf(stage), [], 'nothing was asked of the cluster');
+    assert.deepEqual(await tasksOf(stage), [], 'no task may be started');
     writeFileSync(file, text);
     assert.equal((await stage.run('check-and-failover')).code, 0);
   });
 
-  test('a journal that is corrupt keeps its container from being touched, and says so', async (t) => {
+  test('a corrupt journal is reported and blocks operations on its guest', async (t) => {
     const stage = await openInside(t, { speed: 20 });
     assert.equal((await stage.run('check-and-failover')).code, 0);
     assert.equal((await stage.run('backup', 'web')).code, 0);
@@ -64,7 +64,7 @@ describe('a state folder', { concurrency: 3 }, () => {
     assert.deepEqual(await tasksOf(stage), ['vzdump 102']);
   });
 
-  test('a state folder that is a link, or that others can write, is refused', async (t) => {
+  test('a symbolic link or a directory that other users can write is refused', async (t) => {
     const stage = await openInside(t);
     mkdirSync(stage.state, { mode: 0o700 });
     const link = join(stage.folder, 'link');
@@ -79,7 +79,7 @@ describe('a state folder', { concurrency: 3 }, () => {
     assertRefused(await stage.run('check'), 2, /can be written by other users \(mode 777\).*chmod go-w/);
   });
 
-  test('a state folder that is read-only: the run says so and touches nothing', async (t) => {
+  test('a run reports a read-only directory and changes nothing', async (t) => {
     const own = mountTmpfs(t, 'size=1m');
     if ('why' in own) return t.skip(own.why);
     const stage = await openInside(t, { speed: 20, state: own.dir });
@@ -99,7 +99,7 @@ describe('a state folder', { concurrency: 3 }, () => {
     assert.deepEqual(stage.lab.violations, []);
   });
 
-  test('a disk that is full: the run says so, the state is as it was, and it goes on when there is space', async (t) => {
+  test('a run reports a full disk, keeps the state, and continues when space is free', async (t) => {
     const own = mountTmpfs(t, 'size=128k,nr_inodes=200');
     if ('why' in own) return t.skip(own.why);
     const stage = await openInside(t, { speed: 20, state: own.dir });
@@ -116,7 +116,7 @@ describe('a state folder', { concurrency: 3 }, () => {
     );
     assert.equal(readFileSync(join(stage.state, 'state.json'), 'utf8'), before);
     assert.deepEqual(await tasksOf(stage), []);
-    // There is room for the beginning of an operation, but not for its end.
+    // There is enough space to start an operation, but not to finish it.
     writeFileSync(filler, '');
     spawnSync('dd', ['if=/dev/zero', `of=${filler}`, 'bs=4k', 'count=12']);
     const cut = await stage.run('check-and-failover');
@@ -135,7 +135,7 @@ describe('a state folder', { concurrency: 3 }, () => {
     );
   });
 
-  test("the lab's inventory keeps its state beside it, any other in ./state; --state and the environment win", async (t) => {
+  test('defaults to ./state, or to .lab/state for the lab; --state and PROXWARDEN_STATE override it', async (t) => {
     const stage = await openInside(t);
     const beside = await inProcess(['check', '--inventory', stage.dir], { cwd: stage.folder });
     assert.equal(beside.code, 0, beside.stderr);

@@ -1,4 +1,4 @@
-/** Tests unusable storages, vmids, backups and plans: each is explained in a sentence, and nothing is left half-done. */
+/** Tests unusable storages, vmids, backups and plans: each gets a clear message, and nothing is left half-done. */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import { assertRefused, assertUntouched, told, type Ran } from './stage.ts';
 import { tasksOf } from './tasks.ts';
 
 describe('storages, vmids and plans', { concurrency: 2 }, () => {
-  test('an unknown node or storage: blocked before anything is stopped', async (t) => {
+  test('an unknown node or storage blocks a move before anything is stopped', async (t) => {
     const stage = await openInside(t, { speed: 20 });
     const node = await stage.run('failover', 'web', '--planned', '--to', 'pve9');
     assert.equal(node.code, 4, told(node));
@@ -39,10 +39,10 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
     assert.match(to.stderr, /home\/pve3: storage nowhere is not there/, told(to));
     assert.equal(to.code, 4);
     assertUntouched(stage);
-    assert.deepEqual(await tasksOf(stage), ['vzdump 102'], 'only the backup that was asked for');
+    assert.deepEqual(await tasksOf(stage), ['vzdump 102'], 'only the requested backup may run');
   });
 
-  test('no backup, or none that is young enough: blocked, with the command that accepts the loss', async (t) => {
+  test('a missing or outdated backup blocks a failover, and the hint accepts the data loss', async (t) => {
     const stage = await openInside(t, { speed: 20 });
     assert.equal((await stage.run('check-and-failover')).code, 0);
     await stage.nodeDies('pve1');
@@ -76,7 +76,7 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
     assert.match(done.stdout, /^dns runs on pve2 as CT 1000101\n$/);
   });
 
-  test('the vmid of the copy is taken by a stranger: the copy takes the next one, and nothing is destroyed', async (t) => {
+  test('a copy takes the next vmid if an unrelated guest has its own', async (t) => {
     const stage = await openInside(t, {
       speed: 20,
       world: (world) => ({
@@ -93,7 +93,7 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
     const planned = await stage.run('failover', 'dns', '--planned');
     assert.equal(planned.code, 0, told(planned));
     assert.match(planned.stdout, /^dns runs on pve2 as CT 2000101\n$/);
-    // The same if the inventory names vmids, and none of them is free.
+    // The same applies if none of the vmids in failover.vmids is free.
     const dir = stage.inventory('vmids', (yaml) =>
       yaml.replace('    priority: 1\n', '    priority: 1\n    failover: { vmids: [1000101, 2000101] }\n'),
     );
@@ -111,7 +111,7 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
     assert.deepEqual(stage.running(), ['db', 'dns', 'stranger', 'web', 'wiki']);
   });
 
-  test('a plan that is expired, stale, or from another inventory is refused, and nothing is done', async (t) => {
+  test('a plan that is expired, stale or from another inventory is refused', async (t) => {
     const stage = await openInside(t, { speed: 20 });
     assertRefused(await stage.run('decide'), 5, /nobody has looked yet, says /);
     assert.equal((await stage.run('check-and-failover')).code, 0);

@@ -1,4 +1,4 @@
-/** Breaks the inventory of a runner that has worked with it: the next runs report that, go on, and obey people. */
+/** Makes a valid inventory invalid: the next runs report that, keep protecting guests, and accept safety commands. */
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -8,7 +8,7 @@ import { listen } from '../observe/probe-helpers.ts';
 import { openInside } from './in-process.ts';
 import { assertRefused, told } from './stage.ts';
 
-test('a broken inventory is told once, goes on by the last valid one, and takes brakes', async (t) => {
+test('an invalid inventory is reported once, and commands fall back to the last valid one', async (t) => {
   const heard: string[] = [];
   const server = createServer((request, response) => {
     request.setEncoding('utf8').on('data', (text: string) => void heard.push(text));
@@ -23,7 +23,7 @@ test('a broken inventory is told once, goes on by the last valid one, and takes 
   );
   const remembered = join(stage.state, 'last-valid.json');
 
-  // Commands that only look don't count as a person's word.
+  // Read-only commands do not record the inventory as the last valid one.
   assert.equal((await stage.run('validate')).code, 0);
   assert.equal((await stage.run('check')).code, 0);
   assert.equal((await stage.run('check-and-failover', '--dry-run')).code, 0);
@@ -35,7 +35,7 @@ test('a broken inventory is told once, goes on by the last valid one, and takes 
   assert.equal(before.mode & 0o777, 0o600);
   assert.doesNotMatch(readFileSync(remembered, 'utf8'), /anna/);
   assert.equal((await stage.run('check-and-failover')).code, 0);
-  assert.equal(statSync(remembered).ino, before.ino, 'a quiet run writes it again');
+  assert.equal(statSync(remembered).ino, before.ino, 'an idle run must not rewrite the file');
 
   const home = join(stage.dir, 'home.yaml');
   const yaml = readFileSync(home, 'utf8');
@@ -48,7 +48,7 @@ test('a broken inventory is told once, goes on by the last valid one, and takes 
   assert.equal(heard.length, 1);
   assert.match(heard[0] ?? '', /^the inventory is broken: .*home\.yaml:\d+:5: containers\.wiki\.vmdi/);
   assert.equal((await stage.run('check-and-failover')).code, 2);
-  assert.equal(heard.length, 1, 'it is told again');
+  assert.equal(heard.length, 1, 'the alert must not be repeated');
 
   const seen = await stage.run('status');
   assert.equal(seen.code, 2, told(seen));
@@ -71,7 +71,7 @@ test('a broken inventory is told once, goes on by the last valid one, and takes 
   const word = await stage.run('fence', 'confirm', 'pve1', '--despite-power');
   assert.equal(word.code, 0, told(word));
 
-  // The folder is empty, so the inventory was withdrawn.
+  // An empty directory means that the inventory was removed on purpose.
   rmSync(home);
   rmSync(people);
   heard.length = 0;

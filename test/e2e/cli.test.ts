@@ -1,4 +1,4 @@
-/** The command line itself: help, flags, exit codes, and how it behaves in pipes and terminals. */
+/** Tests the command line: help, flags, exit codes, and behavior in pipes and terminals. */
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -13,7 +13,7 @@ import { assertRefused, COMMAND, proxwarden } from './stage.ts';
 
 describe('the command line', { concurrency: 3 }, () => {
   for (const name of Object.keys(COMMANDS))
-    test(`${name} --help: what it does, every flag described, an example, no word cut`, async () => {
+    test(`${name} --help shows the usage, describes every flag and has an example`, async () => {
       const ran = await proxwarden([name, '--help']);
       assert.deepEqual([ran.code, ran.stderr], [0, '']);
       assert.ok(ran.stdout.startsWith(`proxwarden ${COMMANDS[name]?.usage}\n\n`), ran.stdout);
@@ -25,7 +25,7 @@ describe('the command line', { concurrency: 3 }, () => {
       for (const flag of flags) assert.match(flag, /^ {2}--[a-z-]+ +[^\s[]/, `not described: ${flag}`);
     });
 
-  test('without a command, with an unknown one, or an unknown flag: exit 2 and one line', async () => {
+  test('a missing command, an unknown command or an unknown flag exits 2 with one line', async () => {
     assertRefused(await proxwarden([]), 2, /a command is needed \(see `proxwarden --help`\)/);
     assertRefused(
       await proxwarden(['chekc']),
@@ -42,7 +42,7 @@ describe('the command line', { concurrency: 3 }, () => {
     assertRefused(await proxwarden(['--inventory', 'demo', 'check']), 2, /proxwarden: /);
   });
 
-  test('--version and --help of the whole, also as -v, -h and help', async () => {
+  test('--version and --help also work as -v, -h, version and help', async () => {
     for (const word of ['--version', '-v', 'version'])
       assert.match((await proxwarden([word])).stdout, /^\d+\.\d+\.\d+\n$/);
     const help = await proxwarden(['--help']);
@@ -62,7 +62,7 @@ describe('the command line', { concurrency: 3 }, () => {
     for (const code of [0, 1, 2, 3, 4, 5, 75]) assert.match(all, new RegExp(`\\n {2}${code} +\\S`));
   });
 
-  test('with --json an error is JSON, too', async () => {
+  test('--json prints errors as JSON', async () => {
     const ran = await proxwarden(['status', '--json', '--inventory', '/nowhere']);
     const said = z
       .object({ kind: z.literal('error'), exitCode: z.number(), message: z.string() })
@@ -71,7 +71,7 @@ describe('the command line', { concurrency: 3 }, () => {
     assert.match(said.message, /\/nowhere/);
   });
 
-  test('of a flag that is given twice the last one counts', async () => {
+  test('the last value of a repeated flag applies', async () => {
     const [none, example] = ['/nowhere', resolve('inventory/example')];
     const ran = await proxwarden([
       'validate',
@@ -90,7 +90,7 @@ describe('the command line', { concurrency: 3 }, () => {
       assert.equal((await proxwarden(['--help'], { env })).code, 0);
   });
 
-  test('a reader that goes away (| head -1) is no error', async () => {
+  test('a closed pipe (| head -1) is not an error', async () => {
     const child = spawn(process.execPath, [COMMAND, 'validate', '--schema'], {
       stdio: ['ignore', 'pipe', 'pipe'],
     });
@@ -102,9 +102,8 @@ describe('the command line', { concurrency: 3 }, () => {
     assert.deepEqual([child.exitCode, stderr], [0, '']);
   });
 
-  test('on a terminal of 60 columns no line is longer, no word cut, and no colour with NO_COLOR', async (t) => {
-    if (spawnSync('script', ['--version']).status !== 0)
-      return t.skip('there is no `script` to make a terminal with');
+  test('output wraps between words on a 60-column terminal, and honors NO_COLOR', async (t) => {
+    if (spawnSync('script', ['--version']).status !== 0) return t.skip('needs `script` to create a terminal');
     const inside = `stty cols 60; "${process.execPath}" "${COMMAND}" failover --help; "${process.execPath}" "${COMMAND}" nonsense`;
     const child = spawn('script', ['-qec', inside, '/dev/null'], {
       cwd: tmpdir(),
@@ -124,7 +123,7 @@ describe('the command line', { concurrency: 3 }, () => {
   });
 });
 
-test('long lines are broken between words, and go on below their text', () => {
+test('long lines wrap between words with a hanging indent', () => {
   const help =
     'Options:\n  --flag  words that are long enough to be wrapped somewhere in here [boolean] [default: false]';
   assert.deepEqual(formatHelp(help, 42).split('\n'), [

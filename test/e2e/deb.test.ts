@@ -1,15 +1,15 @@
-/** Tests the Debian package: its content, and that it runs where it is unpacked. */
+/** Tests the content of the Debian package, and that the program runs where it is unpacked. */
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 
-const skip = spawnSync('dpkg-deb', ['--version']).status !== 0 && 'there is no dpkg-deb here';
+const skip = spawnSync('dpkg-deb', ['--version']).status !== 0 && 'needs dpkg-deb';
 
 test(
-  'the Debian package has the program, its pages and no timer, and is the same each time',
+  'the Debian package is reproducible, and contains the program and the manual but no timer',
   { skip },
   (t) => {
     const folder = mkdtempSync(join(tmpdir(), 'proxwarden-deb-'));
@@ -17,7 +17,7 @@ test(
     const run = (file: string, ...words: string[]): string =>
       execFileSync(file, words, {
         encoding: 'utf8',
-        // To pack tightly would take three seconds each time.
+        // Compression would take three seconds each time.
         env: { PATH: process.env['PATH'], HOME: folder, DPKG_DEB_COMPRESSOR_LEVEL: '0' },
       }).trim();
     const deb = run('bash', 'scripts/package/deb.sh', folder);
@@ -49,7 +49,10 @@ test(
       assert.ok(existsSync(join(dist, `${file}.cache`)), file);
     assert.equal(run(join(root, 'usr/bin/proxwarden'), '--version'), version);
     const doc = join(root, 'usr/share/doc/proxwarden');
-    for (const page of ['README.md', ...readdirSync('docs').flatMap((file) => (file.endsWith('.md') ? `docs/${file}` : []))])
+    for (const page of [
+      'README.md',
+      ...readdirSync('docs').flatMap((file) => (file.endsWith('.md') ? `docs/${file}` : [])),
+    ])
       for (const [, link = ''] of readFileSync(join(doc, page), 'utf8').matchAll(/\]\(([^)#\s]+)/g))
         if (!link.startsWith('http'))
           assert.ok(existsSync(join(doc, dirname(page), link)), `${page}: ${link}`);

@@ -16,7 +16,7 @@ const Report = z.object({
   ),
 });
 
-test('doctor on the example, and with what goes wrong on a runner', async (t) => {
+test('doctor checks the example cluster, and reports an unsafe or rejected token', async (t) => {
   const stage = await openInside(t);
   const before = JSON.stringify(stage.lab.status().containers);
 
@@ -24,7 +24,7 @@ test('doctor on the example, and with what goes wrong on a runner', async (t) =>
   const report = Report.parse(JSON.parse(ran.stdout));
   assert.deepEqual(
     report.findings
-      // The place of temporary files depends on the machine.
+      // The location of temporary files depends on the machine.
       .filter((f) => f.level !== 'note' && f.id !== 'state-volatile')
       .map((f) => `${f.id} ${f.name}`),
     ['notify-none this machine'],

@@ -25,7 +25,7 @@ describe('npm install -g', () => {
   });
   after(() => rmSync(home, { recursive: true, force: true }));
 
-  /** Runs npm in the clone, and returns what it has printed to stderr. */
+  /** Runs npm in the clone, and returns its stderr. */
   function npm(...args: string[]): string {
     const { PATH, HOME, npm_config_cache, npm_config_registry } = process.env;
     const ran = spawnSync('npm', [...args, '--offline', '--no-audit', '--no-fund', '--no-update-notifier'], {

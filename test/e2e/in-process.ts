@@ -1,7 +1,7 @@
 /**
- * Runs the commands in the test's own process, with the real runtime: sockets, files, children and time are real, but a command
- * doesn't cost the third of a second that a process takes. Signals, pipes and the end of a process are tested with real ones,
- * in cli, story, interrupt and kill.
+ * Runs commands in the test's process, with the real runtime: sockets, files, child processes and time are real, but a
+ * command saves the third of a second that a process needs to start. Signals, pipes and process exit are tested with
+ * real processes, in cli, story, interrupt and kill.
  */
 import { setMaxListeners } from 'node:events';
 import { tmpdir } from 'node:os';
@@ -13,7 +13,7 @@ import { assertClean, openStage, type Ends, type Options, type Ran, type StageOp
 /** Called after each printed line with all text so far, and with a function that has the effect of SIGTERM. */
 type Watch = (said: string, stop: () => void) => void;
 
-/** Runs a command line to its end, as `proxwarden` of stage.ts does with a process of its own. */
+/** Runs a command to completion, as `proxwarden` in stage.ts does in a separate process. */
 export async function inProcess(
   words: readonly string[],
   options: Options & { readonly watch?: Watch } = {},

@@ -84,7 +84,7 @@ async function acmeCluster(t: TestContext, firstName: string) {
 }
 
 test(
-  'a renewed certificate is accepted, but no self-signed one and none for another name',
+  'accepts a renewed certificate, but refuses a self-signed one and one for another name',
   linux,
   async (t) => {
     const cluster = await acmeCluster(t, 'pve1.example.org');

@@ -1,4 +1,4 @@
-/** Tests `init` on each kind of hardware that the lab plays: `validate` and `doctor` accept the inventories that it writes. */
+/** Tests `init` on each topology of the lab: `validate` and `doctor` accept the inventories that it writes. */
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { freeBase } from '../lab/sockets.ts';
 import { inProcess } from './in-process.ts';
 import { told, type Ran } from './stage.ts';
 
-/** `warnings`: those of `doctor`, which are about the hardware, not about the inventory. */
+/** `warnings`: the expected findings of `doctor`, which concern the hardware rather than the inventory. */
 const SHAPES: readonly (Partial<Topology> & { pve?: 8; warnings?: string[] })[] = [
   { pve: 8 },
   { pbs: true },
@@ -46,7 +46,7 @@ describe('init against the lab', { skip: process.platform !== 'linux' && 'only L
       for (const node of nodes)
         await ok('init', '--endpoint', `https://127.0.0.1:${running.ports[node]}`, ...known);
       if (shape.standalone) {
-        // init does not turn onboot off unasked, so failover is blocked until the owner chooses.
+        // init does not turn onboot off without confirmation, so failover is blocked until the operator chooses.
         assert.match((await run('doctor')).stdout, /^FAIL +onboot-unguarded:/m);
         await ok('init', '--pair', 'manual');
       }
@@ -59,7 +59,7 @@ describe('init against the lab', { skip: process.platform !== 'linux' && 'only L
       // The missing alert target alone does not change the exit code.
       assert.equal(code, warnings.length === 0 ? 0 : 3);
       if (!shape.standalone) return;
-      // Does what the file advises.
+      // Follows the advice in the generated file.
       const file = join(mine, 'pve1.yaml');
       writeFileSync(file, readFileSync(file, 'utf8').replace(/^ +mode: observe/gm, '    nodes: [pve2/pve2]'));
       assert.match((await run('doctor')).stdout, /CT 101 on pve1, by hand, may go to pve2\/pve2,/);

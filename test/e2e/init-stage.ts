@@ -1,4 +1,4 @@
-/** A lab whose containers have addresses of their own on loopback, for `init` to find. */
+/** A lab whose containers have separate loopback addresses, for `init` to discover. */
 import { randomInt } from 'node:crypto';
 import type { ContainerSpec, WorldSpec } from '../../lib/lab/spec.ts';
 import { openStage, type Stage } from './stage.ts';
@@ -11,7 +11,7 @@ export function network(): (host: number) => string {
 
 const NODE = { onboot: true, running: true, memoryMiB: 256, diskMiB: 64, storage: 'local' } as const;
 
-/** Containers of every kind that `init` has to tell apart. */
+/** Containers of every kind that `init` must distinguish. */
 export function containers(at: (host: number) => string): ContainerSpec[] {
   const ip = (host: number): string => `${at(host)}/24`;
   const tcp = (host: number, port: number) => ({ kind: 'tcp', host: at(host), port }) as const;
@@ -63,7 +63,7 @@ export async function initStage(
   const world = (example: WorldSpec): WorldSpec =>
     change({
       ...example,
-      // Addresses where nothing listens; the lab's own ports are on others.
+      // Nothing listens on these addresses; the lab's ports are on others.
       nodes: example.nodes.map((node, index) => ({ ...node, ip: at(200 + index) })),
       containers: containers(at),
       backups: [],

@@ -1,4 +1,4 @@
-/** Tests `init` as a process against a lab: by flags, and at a terminal. Its decisions are tested in test/cli/init.test.ts. */
+/** Tests `init` against a lab, with flags and interactively. Its decisions are tested in test/cli/init.test.ts. */
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
@@ -27,14 +27,14 @@ describe('init', { concurrency: 3 }, () => {
     for (const end of ends) await end();
   });
 
-  /** A new, empty folder for an inventory. */
+  /** Creates an empty inventory directory. */
   function folder(name: string): string {
     const dir = join(stage.folder, name);
     mkdirSync(dir);
     return dir;
   }
 
-  test('by flags: a file that validate accepts and check finds healthy; never written over', async () => {
+  test('with flags, writes an inventory that passes validate and check, and never overwrites it', async () => {
     const dir = folder('by-flags');
     const words = [
       'init',
@@ -74,7 +74,7 @@ describe('init', { concurrency: 3 }, () => {
     assert.equal(readFileSync(join(dir, 'home.yaml'), 'utf8'), text);
   });
 
-  test('without a terminal all missing flags are named at once', async () => {
+  test('without a terminal, lists all missing flags at once', async () => {
     const ran = await inProcess(['init', '--output', folder('nothing')]);
     assertRefused(
       ran,
@@ -83,8 +83,8 @@ describe('init', { concurrency: 3 }, () => {
     );
   });
 
-  test('at a terminal: asks, shows the fingerprint, hides the secret, writes it to a file of mode 600', async (t) => {
-    if (!haveTerminal) return t.skip('there is no `script` to make a terminal with');
+  test('on a terminal, shows the fingerprint, hides the secret and stores it with mode 600', async (t) => {
+    if (!haveTerminal) return t.skip('needs `script` to create a terminal');
     const dir = folder('asked');
     const file = join(stage.folder, 'secrets', 'home.token');
     const literal = `lab@pve!proxwarden=${stage.secret}`;
@@ -125,8 +125,8 @@ describe('init', { concurrency: 3 }, () => {
     });
   });
 
-  test('at a terminal: Ctrl-C at a question or in between leaves nothing behind', async (t) => {
-    if (!haveTerminal) return t.skip('there is no `script` to make a terminal with');
+  test('on a terminal, Ctrl-C at or between prompts leaves no files', async (t) => {
+    if (!haveTerminal) return t.skip('needs `script` to create a terminal');
     const dir = folder('interrupted');
     const words = ['init', '--output', dir, '--endpoint', endpoints[0] ?? '', '--fingerprint', pin];
     const where = /or a token/;

@@ -1,4 +1,4 @@
-/** Tests Ctrl-C and SIGTERM: the process ends at once and says how far it came, and the next run goes on from there. */
+/** Tests Ctrl-C and SIGTERM: the process exits promptly and reports its progress, and the next run resumes from there. */
 import assert from 'node:assert/strict';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -12,7 +12,7 @@ import { inProcess, openInside } from './in-process.ts';
 import { proxwarden, until, type Ran, type Stage } from './stage.ts';
 import { tasksOf } from './tasks.ts';
 
-/** A second, and some time for a loaded machine. None of these commands would end by itself for half a minute. */
+/** One second, plus a margin for a loaded machine. Uninterrupted, each command would run for at least 30 s. */
 const AT_ONCE_MS = 6_000;
 
 function places({ dir, state }: Stage): string[] {
@@ -49,9 +49,9 @@ async function stopAt(
 const INTERRUPTED =
   /proxwarden: (op-\S+) \((\w+)\) was interrupted after [a-z ]+; its progress is in the journal(?:, the \w+ of CT \d+ on pve\d goes on meanwhile)?\n {2}→ the next `proxwarden check-and-failover` goes on with it, or `proxwarden failover \2 --resume \1`\n$/;
 
-/** The steps before and after need no process of their own. For each step of every kind of operation see waits/steps.test.ts. */
+/** Only the interrupted command needs a separate process. waits/steps.test.ts covers each step of every operation. */
 describe('an interrupted process', { concurrency: 3 }, () => {
-  test('SIGTERM in the restore of a planned failover: a second is refused, and it is resumed to the same end', async (t) => {
+  test('a planned failover interrupted during the restore blocks a second one, and can be resumed', async (t) => {
     const stage = await openInside(t, { speed: 15 });
     const before = await stage.run('check-and-failover');
     assert.equal(before.code, 0, before.stderr);
@@ -67,7 +67,7 @@ describe('an interrupted process', { concurrency: 3 }, () => {
     const [, id = ''] = INTERRUPTED.exec(stopped.stderr) ?? assert.fail(told);
     const status = await stage.run('status', 'web');
     assert.match(status.stdout, /failover under way: /, told);
-    // A second operation is not begun before the first has ended.
+    // A second operation cannot start before the first has ended.
     const second = await stage.run('failover', 'web', '--planned');
     assert.equal(second.code, 75, second.stderr);
     const resumed = await stage.run('failover', 'web', '--resume', id);
@@ -81,7 +81,7 @@ describe('an interrupted process', { concurrency: 3 }, () => {
     assert.equal((await tasksOf(stage)).filter((task) => task.startsWith('vzrestore')).length, 1);
   });
 
-  test('interrupted in an automatic failover that it resumes, it says so again', async (t) => {
+  test('a resumed automatic failover reports a second interruption', async (t) => {
     const stage = await openInside(t, { speed: 10 });
     await stage.run('check-and-failover');
     await stage.nodeDies('pve1');
@@ -107,7 +107,7 @@ describe('an interrupted process', { concurrency: 3 }, () => {
     assert.deepEqual(stage.lab.violations, []);
   });
 
-  test('a backup by hand that is interrupted is stopped in PVE, and the journal says so', async (t) => {
+  test('an interrupted manual backup stops its Proxmox VE task', async (t) => {
     const stage = await openInside(t, { speed: 1 });
     await stage.run('check-and-failover');
     const under = new AbortController();
@@ -134,7 +134,7 @@ describe('an interrupted process', { concurrency: 3 }, () => {
     assert.equal(after.code, 0, after.stderr);
   });
 
-  test('a lab that is told to stop while it comes up ends by itself', async (t) => {
+  test('a lab that is interrupted during startup exits', async (t) => {
     const stage = await openInside(t);
     const dir = stage.inventory('own', (yaml) => yaml);
     const ran = await inProcess(['lab', 'up', '--inventory', dir], { watch: (_, stop) => stop() });
@@ -142,9 +142,9 @@ describe('an interrupted process', { concurrency: 3 }, () => {
     assert.ok(ran.code === 0 || ran.code === 1, ran.stderr);
   });
 
-  test('interrupted before anything has begun, it says that, too', async (t) => {
+  test('a run reports an interruption before any operation has started', async (t) => {
     const stage = await openInside(t);
-    // An API that accepts the connection and then says nothing.
+    // An API that accepts the connection and never responds.
     const mute = createServer((socket) => socket.on('error', () => socket.destroy()));
     mute.listen(0, '127.0.0.1');
     await once(mute, 'listening');
@@ -170,8 +170,8 @@ describe('an interrupted process', { concurrency: 3 }, () => {
     assert.ok(tookMs < AT_ONCE_MS, `${tookMs}`);
   });
 
-  test('a demo that is interrupted leaves nothing behind', async () => {
-    // Its own folder, since another test may be playing the demo at the same time.
+  test('an interrupted demo leaves no files', async () => {
+    // A separate directory, because another test may run the demo at the same time.
     const tmp = mkdtempSync(join(tmpdir(), 'proxwarden-e2e-demo-'));
     const stopped = await stopAt(
       (meanwhile) => proxwarden(['demo'], { meanwhile, env: { TMPDIR: tmp } }),

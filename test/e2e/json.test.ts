@@ -1,14 +1,14 @@
-/** Tests `--json`: every command prints only JSON on both streams, and adds each time in a form for people. */
+/** Tests `--json`: every command prints only JSON on both streams, and adds an ISO form of each timestamp. */
 import assert from 'node:assert/strict';
 import { before, describe, test } from 'node:test';
 import { COMMANDS } from '../../scripts/commands.ts';
 import { inProcess, openInside } from './in-process.ts';
 import { told, type Ran, type Stage } from './stage.ts';
 
-/** A number between these is taken for a moment. */
+/** Numbers in this range are treated as timestamps. */
 const [FIRST, LAST] = [Date.parse('2015-01-01'), Date.parse('2060-01-01')];
 
-/** Every number that can only be a moment has the same moment beside it in ISO 8601. */
+/** Asserts that every timestamp has an ISO 8601 sibling with the same value. */
 function assertDated(value: unknown, path: string): void {
   if (typeof value !== 'object' || value === null) return;
   const entries: [string, unknown][] = Object.entries(value);
@@ -26,7 +26,7 @@ function assertDated(value: unknown, path: string): void {
 function assertJson(ran: Ran, words: string): void {
   if (ran.stdout !== '') assertDated(JSON.parse(ran.stdout), words);
   for (const line of ran.stderr.split('\n').filter((one) => one !== '')) {
-    assert.match(line, /^\{"/, `${words}: a line that is no JSON: ${told(ran)}`);
+    assert.match(line, /^\{"/, `${words}: a line is not JSON: ${told(ran)}`);
     assertDated(JSON.parse(line), words);
   }
 }
@@ -41,7 +41,7 @@ describe('--json', () => {
     for (const end of ends) await end();
   });
 
-  test('results, warnings and progress', async () => {
+  test('results, warnings and progress are JSON', async () => {
     for (const [words, code] of [
       ['check-and-failover', 0],
       ['check', 0],
@@ -75,7 +75,7 @@ describe('--json', () => {
     }
   });
 
-  test('errors, of every command: one line on stderr that holds the exit code', async () => {
+  test('every command prints an error as one line on stderr, with the exit code', async () => {
     const named = { failover: 'x', failback: 'x', restore: 'x', cleanup: 'x', forget: 'x', fence: 'status' };
     const more: Readonly<Record<string, string>> = { ...named, notify: 'status', ack: 'x', lab: 'status' };
     for (const name of Object.keys(COMMANDS)) {

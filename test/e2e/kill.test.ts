@@ -1,6 +1,6 @@
 /**
- * Kills real runs with `kill -9` at random instants of a failover, in real time and with real sockets. The next runs bring it
- * to the same end. Every single instant, on virtual time: test/faults/kill.test.ts.
+ * Kills real runs with `kill -9` at random points of a failover, in real time and with real sockets. The next runs must
+ * complete the failover. test/faults/kill.test.ts covers every point, on virtual time.
  */
 import assert from 'node:assert/strict';
 import { describe, test, type TestContext } from 'node:test';
@@ -9,15 +9,18 @@ import { numbers } from '../numbers.ts';
 import { openStage, until, type Ran, type Stage } from './stage.ts';
 import { tasksOf } from './tasks.ts';
 
-/** Slow enough for tasks to be under way when the blow falls. */
+/** Slow enough for tasks to be running at the time of the kill. */
 const SPEED = 6;
-/** How long the operation takes here, on a machine that has nothing else to do. */
+/** The duration of the operation on an idle machine. */
 const OPERATION_MS = 2_600;
 const SEED = 20_261_122;
 const SOAK = process.env['SOAK'] !== undefined;
 /** `npm test` kills once, in the middle. */
-const BLOWS = SOAK ? 24 : 1;
-/** A run that goes on after a blow between the journal and the request waits a real minute for the proof of absence. */
+const KILLS = SOAK ? 24 : 1;
+/**
+ * After a kill between the journal write and the request, the next run waits a real minute to prove that no task
+ * started.
+ */
 const LIMIT_MS = 180_000;
 const RUNS_MAX = 8;
 
@@ -45,24 +48,24 @@ function told(runs: readonly Ran[]): string {
 }
 
 const random = numbers(SEED);
-/** The first kill comes before an operation has begun, the others while it is under way. Some runs are killed twice. */
-const blows = Array.from({ length: BLOWS }, (_, n) => {
+/** The first kill comes before the operation starts, the others while it runs. Some runs are killed twice. */
+const kills = Array.from({ length: KILLS }, (_, n) => {
   if (!SOAK) return [{ since: / started/, ms: OPERATION_MS / 2 }];
   if (n === 0) return [{ since: /^/, ms: random() * 300 }];
-  const first = { since: / started/, ms: ((n - 1 + random()) / (BLOWS - 1)) * OPERATION_MS };
+  const first = { since: / started/, ms: ((n - 1 + random()) / (KILLS - 1)) * OPERATION_MS };
   const second = { since: / goes on after /, ms: (random() * OPERATION_MS) / 2 };
   return n % 3 === 2 ? [first, second] : [first];
 });
 
-/** Counts the kills while an operation was under way, since the others prove little. */
+/** Counts the kills during an operation, because the others prove little. */
 let hits = 0;
 
 describe('kill -9 at random instants', { concurrency: 3 }, () => {
-  for (const blow of blows)
-    test(`killed ${blow.map(nameOf).join(' and again ')}`, async (t) => {
+  for (const kill of kills)
+    test(`a failover completes after a kill ${kill.map(nameOf).join(' and again ')}`, async (t) => {
       const stage = await webOnly(t);
       const runs: Ran[] = [];
-      for (const { since, ms } of blow)
+      for (const { since, ms } of kill)
         runs.push(
           await stage.runWith(
             {
@@ -84,7 +87,7 @@ describe('kill -9 at random instants', { concurrency: 3 }, () => {
         await sleep(600);
         const run = await stage.runWith({ limitMs: LIMIT_MS }, 'check-and-failover', '--log-level', 'debug');
         runs.push(run);
-        // 3: dns is only watched, and down with its node.
+        // Exit code 3: dns is in observe mode, and down with its node.
         assert.ok(run.code === 3, told(runs));
         if (there() && run.stdout.includes('3 of 4')) break;
       }
@@ -93,8 +96,7 @@ describe('kill -9 at random instants', { concurrency: 3 }, () => {
       const status = await stage.run('status', 'web');
       assert.match(status.stdout, /failover web: done/, told(runs));
       assert.match(status.stdout, /pve3\/1000102@1/, told(runs));
-      // Each of these was asked for exactly once, however the runs were killed: the restore, the start, and the copy's first
-      // backup.
+      // Regardless of the kills, the restore, the start and the copy's first backup were each requested exactly once.
       assert.deepEqual(
         await tasksOf(stage),
         ['vzdump 1000102', 'vzrestore 1000102', 'vzstart 1000102'],
@@ -105,6 +107,6 @@ describe('kill -9 at random instants', { concurrency: 3 }, () => {
     });
 });
 
-test('blows fell while an operation was under way', () => {
-  assert.ok(hits >= (SOAK ? 2 : 1), `${hits} of ${BLOWS}`);
+test('the kills hit a running operation', () => {
+  assert.ok(hits >= (SOAK ? 2 : 1), `${hits} of ${KILLS}`);
 });

@@ -1,4 +1,4 @@
-/** Tests `lab` and `demo` as a person types them in a clone. */
+/** Tests `lab` and `demo` as a user runs them in a clone. */
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,7 +10,7 @@ import { freeBase, tcp } from '../lab/sockets.ts';
 import { inProcess } from './in-process.ts';
 import { assertRefused, proxwarden, told, type Ran } from './stage.ts';
 
-test('the demo tells its story in less than a minute and ends with 0', async () => {
+test('the demo shows a failover in less than a minute and exits 0', async () => {
   const ran = await proxwarden(['demo']);
   assert.equal(ran.code, 0, told(ran));
   assert.ok(ran.ms < 60_000, `${Math.round(ran.ms)} ms`);
@@ -35,17 +35,17 @@ test('the demo tells its story in less than a minute and ends with 0', async () 
   assert.match(ran.stdout, /^5 of 5 guests healthy$/m);
 });
 
-test('lab up --background, play, down: as in the README', async (t) => {
+test('the lab starts in the background, simulates faults and stops', async (t) => {
   const { api, ...others } = examplePorts(18_000);
   const ports = [...Object.values(api), ...Object.values(others)];
   const taken = await Promise.all(ports.map(async (port) => (await tcp(port)) === 'open'));
-  if (taken.includes(true)) return t.skip('somebody listens on the ports of the example (18000 and up)');
+  if (taken.includes(true)) return t.skip('the ports of the example (18000 and up) are in use');
   const clone = mkdtempSync(join(tmpdir(), 'proxwarden-e2e-clone-'));
   cpSync(join('inventory', 'example'), join(clone, 'inventory', 'example'), {
     recursive: true,
     filter: (path) => !path.includes('.lab'),
   });
-  // Only the command that starts a lab has to be a process of its own.
+  // Only the command that starts a lab needs a separate process.
   const type = (line: string): Promise<Ran> =>
     (line.includes('lab up') ? proxwarden : inProcess)(line.split(' '), { cwd: clone });
   t.after(async () => {
@@ -92,7 +92,7 @@ test('lab up --background, play, down: as in the README', async (t) => {
   await ok('lab mend pve2');
   await ok('lab kill pve1');
   assert.equal((await status()).containers.filter((c) => c.state === 'off-with-node').length, 3);
-  // Until pve2 has joined the others again, nobody has quorum without pve1, and the result is inconclusive.
+  // Until pve2 has rejoined, there is no quorum without pve1, and the result is inconclusive.
   const codes: number[] = [];
   while (codes.length < 10 && codes.at(-1) !== 3)
     codes.push((await type('check --inventory inventory/example')).code ?? -1);
@@ -103,13 +103,13 @@ test('lab up --background, play, down: as in the README', async (t) => {
   assert.ok(existsSync(join(clone, 'inventory', 'example', '.lab', 'state')));
   await ok('lab down');
   assert.equal((await type('lab status')).code, 2);
-  // A new lab is a new world, so the memory of the old one is dropped.
+  // A new lab is a new cluster, so the old state is deleted.
   await ok('lab up --background --speed 20');
   assert.match((await type('status --inventory inventory/example')).stdout, /^last run: never /m);
   await ok('lab down');
 });
 
-test('the lab keeps away from an inventory that is not its own, and makes one where there is none', async (t) => {
+test('the lab refuses an inventory of a real cluster, and creates its own if there is none', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'proxwarden-e2e-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const mine = join(folder, 'mine');

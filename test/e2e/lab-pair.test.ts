@@ -1,4 +1,4 @@
-/** Tests two nodes without a third vote, in the lab that people start by hand: the last one goes on alone. */
+/** Tests a two-node lab without a QDevice: the surviving node continues alone. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,7 +11,7 @@ import { proxwarden, quick, told } from './stage.ts';
 
 const RUNS_MOST = 15;
 
-test('lab up --nodes 2: its plug takes pve1 down, and the containers come back on pve2', async (t) => {
+test('in a two-node lab, guests fail over to pve2 after pve1 is powered off', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'proxwarden-e2e-'));
   const dir = join(folder, 'pair');
   t.after(async () => {

@@ -1,6 +1,6 @@
 /**
- * Tests the timer of the container image: it starts a run each minute, also beside one that takes long, and SIGTERM reaches all
- * of them.
+ * Tests the timer of the container image: it starts a run each minute, even while an earlier one is still running, and
+ * SIGTERM reaches all of them.
  */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -10,13 +10,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-test('a run that lasts keeps no other from beginning, and all end with the container', async (t) => {
+test('a long run does not delay the next one, and all runs stop with the container', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'proxwarden-minutely-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const log = join(folder, 'log');
   const lasting = `#!/bin/sh\ntrap 'echo ended >>${log}; exit' TERM\necho "$*" >>${log}\necho begun\nwhile :; do sleep 0.1; done\n`;
   writeFileSync(join(folder, 'proxwarden'), lasting, { mode: 0o755 });
-  // A group of its own, as in a container.
+  // A separate process group, as in a container.
   const timer = spawn('sh', ['scripts/package/minutely.sh', '--explain'], {
     detached: true,
     env: { PATH: `${folder}:${process.env['PATH'] ?? ''}`, MINUTE: '0.2' },
@@ -31,7 +31,7 @@ test('a run that lasts keeps no other from beginning, and all end with the conta
   timer.kill('SIGTERM');
   assert.deepEqual(await closed, [0, null]);
   const lines = readFileSync(log, 'utf8').trim().split('\n');
-  // Another run may have just begun.
+  // Another run may have just started.
   for (const line of ['check-and-failover --for 55s --explain', 'ended'])
     assert.ok(lines.filter((candidate) => candidate === line).length >= 2, lines.join());
 });

@@ -1,4 +1,4 @@
-/** Tests the last step of `init`: it installs itself in its own root folder, and the new service works there. */
+/** Tests the last step of `init`: it installs the service in a mount namespace, and the service works there. */
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import {
@@ -17,7 +17,7 @@ import { openNewcomer } from './newcomer.ts';
 import { haveTerminal, talk } from './pty.ts';
 import { COMMAND } from './stage.ts';
 
-/** With its own mounts, root can neither install anything on this machine nor create a user there. */
+/** In a separate mount namespace, root can neither install anything on this machine nor create a user on it. */
 const ENTER = `set -e
 mount --bind "$ROOT/etc" /etc
 mount --bind "$ROOT/mnt" /mnt
@@ -37,7 +37,7 @@ const able =
     ? {}
     : { skip: 'needs a terminal, and root that may unshare mounts' };
 
-test('yes to "Install it?" ends with a service that runs, as a user of its own', able, async (t) => {
+test('init installs a working service that runs as a dedicated user', able, async (t) => {
   const { root, stage } = await openNewcomer(t);
   const at = (...names: string[]): string => join(stage.folder, 'root', ...names);
   cpSync('/etc', at('etc'), { recursive: true, verbatimSymlinks: true });
@@ -78,7 +78,7 @@ test('yes to "Install it?" ends with a service that runs, as a user of its own',
   for (const name of ['proxwarden.service', 'proxwarden.timer'])
     assert.ok(existsSync(at('etc', 'systemd', 'system', name)), screen);
   assert.equal(readFileSync(at('mnt', 'asked'), 'utf8'), 'daemon-reload\nenable --now proxwarden.timer\n');
-  // Not spawnSync: the lab lives in this process.
+  // Not spawnSync: the lab runs in this process.
   const service = ['-m', 'sh', '-c', ENTER.replace(/^PATH=.*\n$/m, '') + SERVICE];
   const child = spawn('unshare', service, {
     env: { PATH: process.env['PATH'], ROOT: at() },
@@ -86,7 +86,7 @@ test('yes to "Install it?" ends with a service that runs, as a user of its own',
     timeout: 60_000,
   });
   assert.match(await text(child.stdout), /^4 of 4 containers healthy$/m);
-  // The command that messages name works in any folder, and finds the inventory.
+  // The command that messages name works in any directory, and finds the inventory.
   const status = ['-m', 'sh', '-c', `${ENTER.replace(/^PATH=.*\n$/m, '')}cd / && proxwarden status`];
   const person = spawn('unshare', status, {
     env: { PATH: `${process.env['PATH'] ?? ''}:/usr/local/bin`, ROOT: at() },

@@ -1,4 +1,4 @@
-/** Plays a newcomer's way on a terminal of 80 columns: from `init` to the first test restore, with at most twelve questions. */
+/** Tests a first setup on an 80-column terminal: from `init` to the first test restore, with at most twelve prompts. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,8 +14,8 @@ const QUESTIONS_MOST = 12;
 const Found = z.object({ findings: z.array(z.looseObject({ kind: z.string() })) });
 
 for (const pve of [8, 9] as const)
-  test(`from root's password to "ready" (Proxmox VE ${pve})`, async (t) => {
-    if (!haveTerminal) return t.skip('there is no `script` to make a terminal with');
+  test(`init needs only the root password to make all guests ready (Proxmox VE ${pve})`, async (t) => {
+    if (!haveTerminal) return t.skip('needs `script` to create a terminal');
     const { root, stage } = await openNewcomer(t, (example) => ({
       pve,
       jobs: [],

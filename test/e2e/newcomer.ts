@@ -1,10 +1,10 @@
-/** The lab of a newcomer: they have root's password, and nobody has made a token. */
+/** The lab of a new user, who has the root password but no API token. */
 import type { TestContext } from 'node:test';
 import type { WorldSpec } from '../../lib/lab/spec.ts';
 import { password } from '../secrets.ts';
 import { keepSecret, openStage, type Stage } from './stage.ts';
 
-/** `more`: what else differs from the example. */
+/** `more`: further differences from the example. */
 export async function openNewcomer(
   t: TestContext,
   more: (example: WorldSpec) => Partial<WorldSpec> = () => ({}),

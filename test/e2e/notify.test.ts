@@ -1,4 +1,4 @@
-/** Tests `notify` as a person types it, and a run that sends messages. */
+/** Tests the `notify` command, and a run that sends notifications. */
 import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import { writeFileSync } from 'node:fs';
@@ -24,7 +24,7 @@ async function listener(t: TestContext) {
   return { heard, url: `http://127.0.0.1:${port}`, answer: (code: number) => void (status = code) };
 }
 
-test('test, status, and a real outage, with a heartbeat', async (t) => {
+test('notify test and notify status report deliveries, and a run sends alerts and a heartbeat', async (t) => {
   const { heard, url, answer } = await listener(t);
   const stage = await openInside(t, { speed: 20 });
   assertRefused(
@@ -53,7 +53,7 @@ test('test, status, and a real outage, with a heartbeat', async (t) => {
   assert.deepEqual(heard.splice(0), ['/beat 4 of 4 containers healthy']);
 
   answer(503);
-  // A count moves at most once in half an interval.
+  // A failure count changes at most once per half interval.
   await sleep(600);
   stage.lab.breakService('wiki');
   const down = await stage.run('check-and-failover');
@@ -75,5 +75,5 @@ test('test, status, and a real outage, with a heartbeat', async (t) => {
   assert.deepEqual(JSON.parse(bad.stdout), [{ target: 'phone', failure: null }]);
   const dry = await stage.run('check-and-failover', '--dry-run');
   assert.equal(dry.code, 3, told(dry));
-  assert.deepEqual(heard, ['/hook Test: ProxWarden can reach you'], 'a dry run tells nobody');
+  assert.deepEqual(heard, ['/hook Test: ProxWarden can reach you'], 'a dry run must not notify');
 });

@@ -1,4 +1,4 @@
-/** Tests the package from `npm pack`: it is installed somewhere else, and the test checks what it reads, prints and writes there. */
+/** Installs the package from `npm pack` in another directory, and tests what it reads, prints and writes there. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -10,7 +10,7 @@ import { CHROMIUM, openBrowser } from '../tell/report/browser.ts';
 import { installPackage, type Installed } from './package.ts';
 import { GARBLED, openStage, proxwarden, told, type Options, type Ran } from './stage.ts';
 
-const skip = CHROMIUM === undefined ? 'there is no Chromium here (apt install chromium)' : false;
+const skip = CHROMIUM === undefined ? 'needs Chromium (apt install chromium)' : false;
 
 describe('the installed package', () => {
   const ends: (() => Promise<void> | void)[] = [];
@@ -24,7 +24,7 @@ describe('the installed package', () => {
     for (const end of ends.toReversed()) await end();
   });
 
-  test('every letter beyond ASCII is whole, on the terminal and in each format of the report', async (t) => {
+  test('keeps non-ASCII characters intact, on the terminal and in each report format', async (t) => {
     const stage = await openStage(t, { command: run });
     await stage.run('check-and-failover');
     const page = join(stage.folder, 'report.html');
@@ -38,7 +38,7 @@ describe('the installed package', () => {
     for (const words of [['status'], ['doctor']]) await stage.run(...words);
   });
 
-  test('its page has all its letters in a browser', { skip }, async (t) => {
+  test('writes an HTML report whose non-ASCII characters are intact in a browser', { skip }, async (t) => {
     const [state, page] = [join(installed.folder, 'state'), join(installed.folder, 'report.html')];
     mkdirSync(state, { mode: 0o700 });
     const inventory = resolve('inventory/example');
@@ -56,7 +56,7 @@ describe('the installed package', () => {
     assert.doesNotMatch(text, GARBLED);
   });
 
-  test('anywhere, the lab works by what it says, without any other file of ProxWarden', async () => {
+  test('runs the lab in any directory, using only the instructions that it prints', async () => {
     const cwd = join(installed.folder, 'anywhere');
     mkdirSync(cwd);
     const type = (words: string[], env: Readonly<Record<string, string>> = {}): Promise<Ran> =>
@@ -88,7 +88,7 @@ describe('the installed package', () => {
     }
   });
 
-  test('each chunk says what it says as UTF-8', () => {
+  test('loads each chunk as UTF-8', () => {
     const dist = join(installed.root, 'dist');
     writeFileSync(
       join(dist, 'letters.js'),
@@ -99,10 +99,10 @@ describe('the installed package', () => {
     assert.deepEqual(JSON.parse(ran.stdout), { raw: 'ü – → 😀', found: true }, ran.stderr);
   });
 
-  test('a start reads nothing that lies beside the installation or above the working directory', async () => {
+  test('reads no locale file or package.json at startup', async () => {
     const work = join(installed.folder, 'work');
     mkdirSync(work);
-    // A program that reads one of these pipes waits for ever.
+    // A program that reads one of these pipes blocks forever.
     mkdirSync(join(installed.root, 'locales'));
     for (const pipe of [
       join(installed.root, 'locales', 'en.json'),
@@ -110,7 +110,7 @@ describe('the installed package', () => {
       join(work, 'package.json'),
     ])
       assert.equal(spawnSync('mkfifo', [pipe]).status, 0);
-    // Node itself searches the working directory for the files in its --require, with which these tests are watched.
+    // Node itself searches the working directory for the --require files that monitor these tests.
     const env = { LANG: 'de_DE.UTF-8', LC_ALL: 'de_DE.UTF-8', NODE_OPTIONS: undefined };
     const options = { cwd: work, env, limitMs: 20_000 };
     assert.match((await run(['--help'], options)).stdout, /^proxwarden <command> \[flags\]\n/);
@@ -118,7 +118,7 @@ describe('the installed package', () => {
     assert.deepEqual([refused.code, refused.signal], [2, null], refused.stderr);
   });
 
-  test('it holds the licence of every package that it contains code of', () => {
+  test('contains the license of every bundled package', () => {
     const text = readFileSync(join(installed.root, 'dist', 'THIRD-PARTY-LICENSES.txt'), 'utf8');
     const heads = text.split(`\n${'-'.repeat(80)}\n\n`);
     assert.ok(heads.length > 50);

@@ -1,4 +1,4 @@
-/** Installs the package as people do: packed by npm, and installed from the tarball into a folder of its own. */
+/** Installs the package as users do: packed by npm, and installed from the tarball into a separate directory. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -7,19 +7,19 @@ import { join } from 'node:path';
 import type { Ends } from './stage.ts';
 
 export interface Installed {
-  /** The folder of the installation, with its `node_modules`. */
+  /** The directory of the installation, with its `node_modules`. */
   readonly folder: string;
-  /** The folder of the package itself. */
+  /** The directory of the package itself. */
   readonly root: string;
   /** The program, as npm has linked it. */
   readonly bin: string;
 }
 
-/** Installs the package that `npm pack` makes from the present build. It is deleted when the test has ended. No registry is asked. */
+/** Packs and installs the current build, without contacting a registry. It is deleted when the test ends. */
 export function installPackage(t: Ends): Installed {
   const home = mkdtempSync(join(tmpdir(), 'proxwarden-package-'));
   t.after(() => rmSync(home, { recursive: true, force: true }));
-  // The build is there, and other tests are using it, but `prepack` would replace it.
+  // `prepack` would replace the build, which other tests are using.
   npm(process.cwd(), 'pack', '--ignore-scripts', '--pack-destination', home);
   const [tarball = ''] = readdirSync(home);
   const folder = join(home, 'installed');

@@ -1,4 +1,4 @@
-/** Tests a user with a password in place of a token: the built command against the lab, from the first check to a move. */
+/** Tests password authentication against the lab, from the first check to a planned move. */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import { assertUntouched, keepSecret, told } from './stage.ts';
 const PASSWORD = password('e2e');
 const LOGIN = 'user: proxwarden@pve\n  password: file:home.password';
 
-test('a user with a password: checked, backed up, moved; a wrong one is said once and does nothing', async (t) => {
+test('a correct password allows a planned move; a wrong one is reported once and changes nothing', async (t) => {
   keepSecret(PASSWORD);
   const stage = await openInside(t, {
     speed: 20,

@@ -1,4 +1,4 @@
-/** Practises `init` in the lab on a terminal of 80 columns, with nothing but what `lab up` has shown. */
+/** Practices `init` in the lab on an 80-column terminal, using only the output of `lab up`. */
 import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,8 +8,8 @@ import { freeBase } from '../lab/sockets.ts';
 import { haveTerminal, talk } from './pty.ts';
 import { proxwarden, told } from './stage.ts';
 
-test('init in the lab goes to the end, and nothing of it gets among the files of a real cluster', async (t) => {
-  if (!haveTerminal) return t.skip('there is no `script` to make a terminal with');
+test('init completes in the lab without writing to the default locations of a real cluster', async (t) => {
+  if (!haveTerminal) return t.skip('needs `script` to create a terminal');
   const cwd = mkdtempSync(join(tmpdir(), 'proxwarden-e2e-'));
   t.after(async () => {
     await proxwarden(['lab', 'down'], { cwd });

@@ -1,4 +1,4 @@
-/** Runs `proxwarden` on a terminal of its own, made by `script`, and answers its questions. */
+/** Runs `proxwarden` on a pseudo-terminal created by `script`, and answers its prompts. */
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -18,7 +18,7 @@ export interface Talk {
 /** The text to type (`\u0003` is Ctrl-C), or a function that gets the process id. */
 export type Answer = string | ((pid: number) => void);
 
-/** Changes the size of a process's terminal, as a person does who drags the corner of its window. */
+/** Resizes the terminal of a process, as a user does by resizing the window. */
 export function resize(pid: number, { columns, rows }: { columns: number; rows: number }): void {
   spawnSync('stty', ['-F', `/proc/${pid}/fd/0`, 'cols', String(columns), 'rows', String(rows)]);
 }

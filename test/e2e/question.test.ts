@@ -1,4 +1,4 @@
-/** Tests that a command asks at a terminal before it stops a living container. The terminals are real, made by `script`. */
+/** Tests that a command asks for confirmation before it stops a running guest. `script` creates the terminals. */
 import assert from 'node:assert/strict';
 import { before, describe, test } from 'node:test';
 import { haveTerminal, talk } from './pty.ts';
@@ -8,8 +8,8 @@ const QUESTION =
   /db is alive\. It will be down while this is done:\s+stop and back up CT 103[^]*Go on\? \[yes\/no\]/;
 
 describe(
-  'before a living container is stopped',
-  { skip: !haveTerminal && 'no `script` to make a terminal with' },
+  'confirmation before a running guest is stopped',
+  { skip: !haveTerminal && 'needs `script` to create a terminal' },
   () => {
     let stage: Stage;
     const ends: (() => Promise<void> | void)[] = [];
@@ -25,7 +25,7 @@ describe(
       return talk(words, answers, { cwd: stage.folder });
     }
 
-    test('no and Ctrl-C: nothing is done; anything else is asked again', async () => {
+    test('no and Ctrl-C change nothing, and an invalid answer repeats the prompt', async () => {
       const again = /Please type yes or no:/;
       for (const answers of [['no'], ['', 'y', 'no']]) {
         const [first = '', ...more] = answers;
@@ -44,7 +44,7 @@ describe(
       assert.equal((await stage.run('history')).stdout, 'nothing has been done yet\n');
     });
 
-    test('a dry run and one that is refused ask nothing', async () => {
+    test('a dry run and a refused move do not prompt', async () => {
       const dry = await typed('failover db --planned --dry-run');
       assert.equal(dry.code, 3, dry.screen);
       const refused = await typed('failover db --planned --to pve2');
@@ -52,7 +52,7 @@ describe(
       for (const { screen } of [dry, refused]) assert.doesNotMatch(screen, /Go on\?/);
     });
 
-    test('yes: it is moved; --yes, and no terminal: without a question; failback asks, too', async () => {
+    test('failover and failback proceed on yes, and do not prompt with --yes or without a terminal', async () => {
       const moved = await typed('failover db --planned --to pve3', [QUESTION, 'yes']);
       assert.equal(moved.code, 0, moved.screen);
       const home = await typed('failback db', [/back home: stop and back up[^]*Go on\? \[yes\/no\]/, 'yes']);

@@ -1,4 +1,4 @@
-/** Tests the reason that a person types. Others see it in every run, so it must not be able to look like anything else. */
+/** Tests `--reason`. Every run shows the text, so it must not be able to imitate other output. */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,7 +23,7 @@ function place(t: TestContext) {
 const linesWith = (text: string, word: string): string[] =>
   text.split('\n').filter((line) => line.includes(word));
 
-test('a reason is one line, in pause, maintenance and everything that shows them', async (t) => {
+test('pause, maintenance and status show a reason on one line', async (t) => {
   const { run } = place(t);
   for (const said of [
     await run('pause', '--reason', FORGED),
@@ -36,14 +36,14 @@ test('a reason is one line, in pause, maintenance and everything that shows them
   }
 });
 
-test('a reason of 100,000 characters is cut, and the pause holds', async (t) => {
+test('a reason of 100,000 characters is truncated, and the pause applies', async (t) => {
   const { run, file } = place(t);
   const said = await run('pause', '--reason', 'x'.repeat(100_000));
   assert.match(said, /^paused by .* \(x{299}…\)\n$/);
   assert.ok(readFileSync(file, 'utf8').length < 2_000);
 });
 
-test('what an older version has written down is shown as one line, too', async (t) => {
+test('a reason that an older version stored is also shown on one line', async (t) => {
   const { run, file } = place(t);
   await run('pause', '--reason', 'REASON');
   const written = JSON.stringify(FORGED).slice(1, -1);
@@ -53,7 +53,7 @@ test('what an older version has written down is shown as one line, too', async (
   assert.ok(lines[0]?.includes(`(${SHOWN})`), lines[0]);
 });
 
-test('what is not understood is repeated as one short line', async (t) => {
+test('an invalid argument is quoted on one short line', async (t) => {
   const { run } = place(t);
   const long = `a\nb${'x'.repeat(100_000)}`;
   for (const words of [

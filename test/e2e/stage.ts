@@ -1,5 +1,5 @@
 /**
- * Runs the built command as real processes, against a lab on loopback that lives in the test's own process. All output is
+ * Runs the built command as real processes, against a lab on loopback that runs in the test's process. All output is
  * checked: it never contains a secret, a stack trace or an escape sequence.
  */
 import assert from 'node:assert/strict';
@@ -54,7 +54,7 @@ export interface Options {
   readonly limitMs?: number;
 }
 
-/** Makes a command watch itself like these tests: scripts/dev/preload/leaks.ts and loopback.ts. */
+/** Gives a command the same monitors as these tests: scripts/dev/preload/leaks.ts and loopback.ts. */
 export const WATCHED: Readonly<Record<string, string>> = Object.fromEntries(
   ['NODE_OPTIONS', 'PROXWARDEN_LEAKS', 'PROXWARDEN_BEYOND'].flatMap((name) => {
     const value = process.env[name];
@@ -69,7 +69,7 @@ export function keepSecret(secret: string): void {
   secrets.add(secret);
 }
 
-/** Runs the command to its end. */
+/** Runs the command to completion. */
 export async function proxwarden(words: readonly string[], options: Options = {}): Promise<Ran> {
   const begun = performance.now();
   const child = spawn(process.execPath, [options.bin ?? COMMAND, ...words], {
@@ -102,7 +102,7 @@ export async function proxwarden(words: readonly string[], options: Options = {}
   return ran;
 }
 
-/** Matches letters beyond ASCII whose UTF-8 was taken for Latin-1: `â\u0080\u0093` for a dash. */
+/** Matches UTF-8 that was decoded as Latin-1: `â\u0080\u0093` for a dash. */
 export const GARBLED = /[\u00c2-\u00f4][\u0080-\u00bf]/;
 
 export function assertClean(words: readonly string[], { stdout, stderr }: Ran): void {
@@ -118,7 +118,7 @@ export function assertClean(words: readonly string[], { stdout, stderr }: Ran): 
 
 export interface Stage {
   readonly folder: string;
-  /** The inventory folder. */
+  /** The inventory directory. */
   readonly dir: string;
   readonly state: string;
   readonly portBase: number;
@@ -127,23 +127,23 @@ export interface Stage {
   /** Runs a command with --inventory and --state of this stage. */
   run(...words: string[]): Promise<Ran>;
   runWith(options: Options, ...words: string[]): Promise<Ran>;
-  /** Another inventory folder beside this one, with home.yaml changed by `edit`. */
+  /** Another inventory directory beside this one, with home.yaml changed by `edit`. */
   inventory(name: string, edit: (yaml: string) => string): string;
-  /** Kills a node, and waits until the others call it offline. */
+  /** Kills a node, and waits until the others report it offline. */
   nodeDies(node: string): Promise<void>;
-  /** Brings a node back, and waits for its API and its autostarts. */
+  /** Powers a node on, and waits for its API and its autostarts. */
   nodeReturns(node: string): Promise<void>;
   /** Names of the containers with running copies, once for each copy. */
   running(): string[];
 }
 
 export interface StageOptions {
-  /** How a command is run. Default: as a process of its own. */
+  /** How a command is run. Default: in a separate process. */
   readonly command?: typeof proxwarden;
   readonly speed?: number;
   /** Changes the example's inventory. */
   readonly edit?: (yaml: string) => string;
-  /** The state folder; default: a new one. */
+  /** The state directory; default: a new one. */
   readonly state?: string;
   /** Changes the example's world. */
   readonly world?: (example: WorldSpec) => WorldSpec;
@@ -210,7 +210,7 @@ export async function openStage(t: Ends, options: StageOptions = {}): Promise<St
   };
 }
 
-/** Most stories are about the example's four containers. */
+/** Most tests use only the example's four containers. */
 function withoutVm(yaml: string): string {
   return yaml.slice(0, yaml.search(/\n#.*\nguests:\n/));
 }
@@ -254,7 +254,7 @@ async function up(
 export async function until(done: () => boolean, limitMs = 20_000): Promise<void> {
   const end = performance.now() + limitMs;
   while (!done()) {
-    assert.ok(performance.now() < end, 'it did not happen in time');
+    assert.ok(performance.now() < end, 'timed out waiting for the condition');
     await sleep(10);
   }
 }
@@ -284,7 +284,7 @@ export function told(ran: Ran): string {
   return `exit ${ran.code}:\n${ran.stdout}${ran.stderr}`;
 }
 
-/** Asserts that everything is as in the beginning: the example's four containers run, with onboot. */
+/** Asserts that the cluster is unchanged: the example's four containers are on their home nodes, with onboot. */
 export function assertUntouched({ lab }: Stage, others: readonly number[] = []): void {
   const there = lab
     .status()

@@ -31,15 +31,15 @@ const Rows = z.looseObject({
 });
 
 /**
- * Runs a command in a real process if the test watches it, outlives it, or runs it beside another one. Other commands run in
- * this process, which is much quicker.
+ * Runs a command in a separate process if it detaches, or if the test acts while it runs. Other commands run in this
+ * process, which is much faster.
  */
 function command(words: readonly string[], options: Options = {}): Promise<Ran> {
   const real = options.meanwhile !== undefined || words.includes('--detach');
   return real ? proxwarden(words, options) : inProcess(words, options);
 }
 
-describe('commands as a person uses them, one after the other', () => {
+describe("an operator's commands in sequence", () => {
   let stage: Stage;
   const ends: (() => Promise<void> | void)[] = [];
   before(async (t) => {
@@ -50,7 +50,7 @@ describe('commands as a person uses them, one after the other', () => {
     for (const end of ends) await end();
   });
 
-  test('all is well: exit 0, a table, and JSON that says the same', async () => {
+  test('a healthy cluster exits 0, and the table and the JSON agree', async () => {
     const run = await stage.run('check-and-failover');
     assert.equal(run.code, 0, told(run));
     assert.equal(run.stdout, '4 of 4 containers healthy\n');
@@ -79,7 +79,7 @@ describe('commands as a person uses them, one after the other', () => {
     assert.deepEqual(json(await stage.run('reconcile', '--json')), []);
   });
 
-  test('backups: one is made, listed, protected, unprotected, restored', async () => {
+  test('a backup can be created, listed, protected, unprotected and restored', async () => {
     const made = await stage.run('backup', 'db', '--json');
     assert.equal(made.code, 0, told(made));
     const [{ volid } = { volid: '' }] = z.array(z.looseObject({ volid: z.string() })).parse(json(made));
@@ -106,7 +106,7 @@ describe('commands as a person uses them, one after the other', () => {
     const second = await stage.run('restore', 'db', '--to', 'pve3', '--start');
     assert.equal(second.code, 4, told(second));
     assert.match(second.stderr, /CT 103 runs on pve2, so no copy is started/);
-    assert.ok(!stage.lab.status().containers.some((c) => c.vmid === 1_000_103), 'and none was restored');
+    assert.ok(!stage.lab.status().containers.some((c) => c.vmid === 1_000_103), 'no copy may be restored');
     const restored = await stage.run('restore', 'db', '--to', 'pve3', '--vmid', '901', '--json');
     assert.equal(restored.code, 0, told(restored));
     assert.deepEqual(json(restored), {
@@ -121,7 +121,7 @@ describe('commands as a person uses them, one after the other', () => {
     assert.deepEqual([copy?.node, copy?.state, copy?.onboot], ['pve3', 'stopped', false]);
   });
 
-  test('a living container is moved without loss; --dry-run says so before, and its plan is executed just once', async () => {
+  test('a dry run plans the move of a running guest, and its plan can be executed only once', async () => {
     const dry = await stage.run('failover', 'db', '--planned', '--to', 'pve3', '--dry-run');
     assert.equal(dry.code, 3, told(dry));
     assert.match(
@@ -133,7 +133,11 @@ describe('commands as a person uses them, one after the other', () => {
     )?.[1];
     assert.ok(id !== undefined, told(dry));
     const again = json(await stage.run('failover', 'db', '--planned', '--to', 'pve3', '--dry-run', '--json'));
-    assert.equal(z.looseObject({ plan: z.string() }).parse(again).plan, id, 'the same again has the same id');
+    assert.equal(
+      z.looseObject({ plan: z.string() }).parse(again).plan,
+      id,
+      'the same plan must have the same id',
+    );
     assertRefused(
       await stage.run('failover', 'dns', '--plan', id),
       2,
@@ -154,7 +158,7 @@ describe('commands as a person uses them, one after the other', () => {
     );
   });
 
-  test('a node dies: counted, planned, and exactly that plan is executed', async () => {
+  test('after a node failure, decide creates a plan and failover executes exactly that plan', async () => {
     const run = await stage.run('check-and-failover');
     assert.equal(run.code, 0, told(run));
     await stage.nodeDies('pve1');
@@ -177,7 +181,7 @@ describe('commands as a person uses them, one after the other', () => {
     );
   });
 
-  test('--detach hands the operation over to a process that outlives the run, and ends well', async () => {
+  test('--detach completes the operation in a process that outlives the run', async () => {
     await sleep(NEXT_RUN_MS);
     const run = await stage.run('check-and-failover', '--detach');
     assert.equal(run.code, 3, told(run));
@@ -199,7 +203,7 @@ describe('commands as a person uses them, one after the other', () => {
     assert.deepEqual(journal(), ['done']);
   });
 
-  test('the dead node returns: its originals are kept down, and the next run is quiet', async () => {
+  test('the originals are kept stopped when the failed node is back online', async () => {
     await stage.nodeReturns('pve1');
     const dry = await stage.run('reconcile', '--dry-run');
     assert.equal(dry.code, 3, told(dry));
@@ -209,7 +213,7 @@ describe('commands as a person uses them, one after the other', () => {
     assert.match(run.stderr, /web: the older CT 102 on pve1 is back/);
     const next = await stage.run('check-and-failover');
     assert.equal(next.code, 0, told(next));
-    // The container that was moved last counts as up again after its second good run.
+    // The guest that moved last counts as up after its second healthy run.
     assert.match(next.stderr, /^(?:\S+ \S+ web is up again after \d+ s\n)?$/);
     for (const vmid of [101, 102]) {
       const original = stage.lab.status().containers.find((c) => c.vmid === vmid);
@@ -219,7 +223,7 @@ describe('commands as a person uses them, one after the other', () => {
     assert.deepEqual(stage.lab.violations, []);
   });
 
-  test('status tells it from the state alone, and the hook has been run', async () => {
+  test('status reports the failover from the state alone, and the hook has run', async () => {
     const status = await stage.run('status');
     assert.equal(status.code, 0, told(status));
     assert.match(status.stdout, /^dns +protect +healthy +0\/1 +pve2\/1000101@1 .*failed over \S+ s ago; /m);
@@ -228,7 +232,7 @@ describe('commands as a person uses them, one after the other', () => {
     assert.match(readFileSync(join(stage.dir, '.lab', 'hooks.log'), 'utf8'), /dns/);
   });
 
-  test('a service that hangs is restarted in place, and counts as healthy at once', async () => {
+  test('a guest whose service hangs is restarted in place, and counts as healthy at once', async () => {
     await sleep(NEXT_RUN_MS);
     stage.lab.breakService('web');
     const check = await stage.run('check', 'web');
@@ -250,7 +254,7 @@ describe('commands as a person uses them, one after the other', () => {
     assert.match(status.stdout, /failed over .*; it answers/);
   });
 
-  test('ack, fence status and validate show what they do, in JSON too', async () => {
+  test('ack, fence status and validate print JSON', async () => {
     const ack = await stage.run('ack', 'dns', '--json');
     assert.deepEqual([ack.code, json(ack)], [0, { container: 'dns', acknowledged: null, forgotten: null }]);
     const fence = await stage.run('fence', 'status', '--json');
@@ -268,7 +272,7 @@ describe('commands as a person uses them, one after the other', () => {
     json(await stage.run('check-and-failover', '--json'));
   });
 
-  test('two runs at once: one lock, no second operation; while one restores, the next goes on checking', async () => {
+  test('concurrent runs keep checking, but start no second operation on a guest', async () => {
     const two = await Promise.all([stage.run('check-and-failover'), stage.run('check-and-failover')]);
     for (const run of two) assert.equal(run.code, 0, told(run));
     const first = await stage.runWith(

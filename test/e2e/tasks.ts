@@ -1,4 +1,4 @@
-/** Reads the task lists of the lab's cluster, which a run can't embellish. */
+/** Reads the task lists of the lab's cluster, as evidence that does not depend on a run's output. */
 import assert from 'node:assert/strict';
 import * as z from 'zod';
 import { EXAMPLE_TOKEN_ID } from '../../lib/lab/control/example.ts';
@@ -8,7 +8,7 @@ const Tasks = z.object({
   data: z.array(z.looseObject({ type: z.string(), id: z.string(), upid: z.string() })),
 });
 
-/** The tasks of all nodes that answer, sorted: `vzrestore 1000102`, `vzstart 1000102`, … */
+/** The tasks of all responding nodes, sorted: `vzrestore 1000102`, `vzstart 1000102`, … */
 export async function tasksOf({ lab, secret }: Pick<Stage, 'lab' | 'secret'>): Promise<string[]> {
   const lists = lab
     .status()

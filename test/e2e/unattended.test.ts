@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openInside } from './in-process.ts';
 
-test('--quiet prints nothing while all is well, even in a pause, and reports a failure', async (t) => {
+test('--quiet prints nothing while all guests are healthy, even in a pause, and reports a failure', async (t) => {
   const stage = await openInside(t);
   const printed = async (...flags: string[]) => {
     const { code, stdout, stderr } = await stage.run('check-and-failover', ...flags);

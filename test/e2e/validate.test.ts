@@ -9,7 +9,7 @@ import { scratchFolder } from '../scratch.ts';
 import { inProcess } from './in-process.ts';
 import { assertRefused, told } from './stage.ts';
 
-test('against a git ref, from wherever one is; and what is no version', async (t) => {
+test('--against compares with a git ref from any directory, and refuses an invalid ref', async (t) => {
   const root = scratchFolder('validate');
   t.after(() => rmSync(root, { recursive: true, force: true }));
   const dir = join(root, 'lab', 'inventory');
@@ -69,7 +69,7 @@ test('against a git ref, from wherever one is; and what is no version', async (t
   );
 });
 
-test('what virtual machines can’t do yet is said before the night in which they would need it', async (t) => {
+test('validate warns about settings that virtual machines do not support', async (t) => {
   const root = scratchFolder('validate-vm');
   t.after(() => rmSync(root, { recursive: true, force: true }));
   const [dir, state] = [join(root, 'inventory'), join(root, 'state')];
@@ -83,7 +83,7 @@ test('what virtual machines can’t do yet is said before the night in which the
       .replace('canaries:', 'shell: { ssh: { port: 18022 } }\ncanaries:'),
   );
   const validate = () => inProcess(['validate', '--inventory', dir, '--state', state]);
-  // No run has seen yet that the guest is a virtual machine, and looking leaves nothing behind.
+  // No run has seen yet that the guest is a virtual machine, and validate writes no state.
   assert.doesNotMatch((await validate()).stderr, /virtual machine/);
   assert.ok(!readdirSync(root).includes('state'));
   mkdirSync(state);

@@ -1,4 +1,4 @@
-/** Tests the line on a terminal that says what a command waits for, and that disappears again. A pipe never gets it. */
+/** Tests the temporary terminal line that shows what a command is waiting for. It is never written to a pipe. */
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,15 +12,16 @@ import { openStage, told, type Stage } from './stage.ts';
 
 const CLEAR = '\r\u001B[K';
 
-/** The lines about waits. Each was removed before anything else was written. */
+/** Returns the wait lines, and asserts that each was erased before any other output. */
 function waited({ raw }: Talk): string[] {
   const lines = raw.split(CLEAR).filter((part) => part.startsWith('waiting for '));
-  for (const line of lines) assert.doesNotMatch(line, /[\r\n]/, 'something was written behind it');
-  assert.ok(!raw.slice(raw.lastIndexOf(CLEAR)).includes('waiting for'), 'the last one stays');
+  for (const line of lines)
+    assert.doesNotMatch(line, /[\r\n]/, 'output follows a wait line that was not erased');
+  assert.ok(!raw.slice(raw.lastIndexOf(CLEAR)).includes('waiting for'), 'the last wait line was not erased');
   return lines;
 }
 
-describe('what is waited for', { skip: !haveTerminal && 'no `script` to make a terminal with' }, () => {
+describe('the wait line', { skip: !haveTerminal && 'needs `script` to create a terminal' }, () => {
   let stage: Stage;
   const ends: (() => Promise<void> | void)[] = [];
   before(async () => {
@@ -32,7 +33,7 @@ describe('what is waited for', { skip: !haveTerminal && 'no `script` to make a t
   const typed = (...words: string[]): Promise<Talk> =>
     talk([...words, '--inventory', stage.dir, '--state', stage.state], [], { cwd: stage.folder });
 
-  test('a node that does not answer', async () => {
+  test('names a node that does not respond', async () => {
     stage.lab.hang('pve1');
     const [seen, piped] = [await typed('check'), await stage.run('check')];
     stage.lab.unhang('pve1');
@@ -43,7 +44,7 @@ describe('what is waited for', { skip: !haveTerminal && 'no `script` to make a t
     assert.doesNotMatch(told(piped), /waiting for/);
   });
 
-  test('the state folder that another run holds', async () => {
+  test('names the state directory while another run has locked it', async () => {
     const folder = join(stage.state, 'lock');
     mkdirSync(folder, { recursive: true });
     const number = 1 + Math.max(0, ...readdirSync(folder).map(Number));
@@ -55,7 +56,7 @@ describe('what is waited for', { skip: !haveTerminal && 'no `script` to make a t
     assert.equal(lines[0], 'waiting for another run to let go of the state folder (1 s)');
   });
 
-  test('why others wait is told first; nothing is told of what is short', async () => {
+  test('shows the cause of other waits first, and omits short waits', async () => {
     const over = [beginWait('dns to answer', 'check'), beginWait('pve1.lan to answer')];
     assert.equal(waitText(), null);
     over.push(beginWait('the name server to find pve1.lan', 'cause'));

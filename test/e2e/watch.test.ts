@@ -1,4 +1,4 @@
-/** Tests `status --watch` on real terminals: one screen of any size, and the terminal as it was afterwards. */
+/** Tests `status --watch` on real terminals: it fits any size, and restores the terminal afterwards. */
 import assert from 'node:assert/strict';
 import { resolve } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
@@ -18,7 +18,7 @@ function frames({ raw }: Talk): string[][] {
   return drawn.map((one) => one.replaceAll(/\u001B\[[0-9;?]*[A-Za-z]/g, '').split('\r\n'));
 }
 
-describe('status --watch', { skip: !haveTerminal && 'no `script` to make a terminal with' }, () => {
+describe('status --watch', { skip: !haveTerminal && 'needs `script` to create a terminal' }, () => {
   async function watched(t: TestContext, ...answers: [RegExp, Answer][]): Promise<Talk> {
     const state = tempFolder(t);
     await openState(state, { clock: systemClock }).update(
@@ -31,7 +31,7 @@ describe('status --watch', { skip: !haveTerminal && 'no `script` to make a termi
     return seen;
   }
 
-  test('fits the terminal, also when that is resized, scrolls, and says that nobody looks', async (t) => {
+  test('fits a resized terminal, scrolls, and warns that no run is polling', async (t) => {
     const seen = await watched(
       t,
       [/q: quit/, (pid) => resize(pid, { columns: 40, rows: 10 })],
@@ -52,7 +52,7 @@ describe('status --watch', { skip: !haveTerminal && 'no `script` to make a termi
     await watched(t, [/q: quit/, (pid) => void process.kill(pid, 'SIGTERM')]);
   });
 
-  test('without a terminal it says what to type instead', async () => {
+  test('suggests another command when there is no terminal', async () => {
     const ran = await proxwarden(['status', '--watch', '--inventory', INVENTORY]);
     assert.equal(ran.code, 2, told(ran));
     assert.match(

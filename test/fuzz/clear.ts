@@ -9,12 +9,12 @@ const CONTROL = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u2028\u2029\u202a-\u20
 const MISTAKE =
   /^\s+at .+[:(]\d+|\(a bug|^bug: |\[object |Cannot read prop|is not a function|is not iterable|Invalid time/m;
 
-/** Asserts that people can read the output, and that it shows no trace of a bug. */
+/** Asserts that the output is readable and shows no sign of a bug. */
 export function assertReadable(text: string, what: string): void {
   const at = text.search(CONTROL);
   assert.ok(at < 0, `${what} has a control character: ${JSON.stringify(around(text, at))}`);
   const trace = text.search(MISTAKE);
-  assert.ok(trace < 0, `${what} tells of a mistake in the code: ${around(text, trace)}`);
+  assert.ok(trace < 0, `${what} shows a bug: ${around(text, trace)}`);
 }
 
 function around(text: string, at: number): string {

@@ -1,4 +1,7 @@
-/** Runs command lines that make no sense. They end with exit 2 and one sentence, or with the command's own output; nothing is begun. */
+/**
+ * Runs malformed command lines. Each exits 2 with one message, or prints the command's own output. No operation is
+ * started.
+ */
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -19,7 +22,7 @@ after(() => rmSync(root, { recursive: true, force: true }));
 mkdirSync(join(root, 'inventory'));
 writeFileSync(join(root, 'inventory', 'home.yaml'), `${HEAD}containers:\n${container('dns', 101)}`);
 
-/** These would start a cluster of their own, or ask questions at a terminal. */
+/** These would start a lab, or prompt on a terminal. */
 const LEFT_OUT = new Set(['demo', 'lab', 'init']);
 const names = Object.keys(COMMANDS).filter((name) => !LEFT_OUT.has(name));
 const FLAGS =

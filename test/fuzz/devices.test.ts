@@ -1,4 +1,4 @@
-/** Feeds in senseless answers from the network: of plugs, controllers, name servers, web servers. */
+/** Feeds in malformed responses from plugs, management controllers, name servers and web servers. */
 import assert from 'node:assert/strict';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
@@ -52,7 +52,7 @@ function http(body: Buffer | string, status = '200 OK', more = ''): Buffer {
   return Buffer.concat([Buffer.from(head), Buffer.from(body)]);
 }
 
-/** Mostly a valid answer with a senseless body, sometimes an invalid answer. */
+/** Mostly a valid response with a malformed body, sometimes an invalid response. */
 function answers(bodies: readonly string[]): fc.Arbitrary<Buffer> {
   return fc.oneof(
     {
@@ -76,7 +76,7 @@ function valueIn(bytes: Buffer, field: string): unknown {
   }
 }
 
-/** `said`: the device's answer. The detail quotes it, so it may look like a bug of ours. */
+/** `said`: the device's response. The detail quotes it, so it may look like a ProxWarden bug. */
 async function readAndOrder(
   fence: PowerSwitch,
   said = '',
@@ -116,7 +116,7 @@ const PLUGS = [
 ] as const;
 
 fuzz(
-  'answers of plugs',
+  'responses of plugs',
   { runs: 60 },
   fc.oneof(...PLUGS.map((plug) => fc.record({ plug: fc.constant(plug), bytes: answers([plug.said]) }))),
   async ({ plug, bytes }) => {
@@ -128,7 +128,7 @@ fuzz(
       create({ ...base, device, auth, status }, runtime),
       bytes.toString(),
     );
-    if (power === 'off') assert.equal(valueIn(bytes, field), off, 'it does not say off');
+    if (power === 'off') assert.equal(valueIn(bytes, field), off, 'the device did not report off');
   },
 );
 
@@ -139,7 +139,7 @@ const REDFISH: Readonly<Record<string, string>> = {
 };
 
 fuzz(
-  'answers of Redfish controllers',
+  'responses of Redfish controllers',
   { runs: 60 },
   fc.oneof(
     ...Object.entries(REDFISH).map(([path, said]) =>
@@ -158,7 +158,7 @@ fuzz(
       timeoutMs: 5_000,
     } as const;
     const { power } = await readAndOrder(createRedfishFence(config, runtime));
-    if (power === 'off') assert.equal(valueIn(bytes, 'PowerState'), 'Off', 'it does not say off');
+    if (power === 'off') assert.equal(valueIn(bytes, 'PowerState'), 'Off', 'the device did not report off');
     assert.ok(asked.filter((one) => one.startsWith('POST')).length <= 1, asked.join('\n'));
   },
 );
@@ -172,7 +172,7 @@ async function probed(spec: ProbeSpec): Promise<ProbeResult> {
 
 const { port: httpPort } = new URL(server.endpoint);
 
-fuzz('answers of web servers', { runs: 60 }, answers(['{"status":"Pi-hole is up"}']), async (bytes) => {
+fuzz('responses of web servers', { runs: 60 }, answers(['{"status":"Pi-hole is up"}']), async (bytes) => {
   answer = () => bytes;
   const { ok } = await probed({
     kind: 'http',
@@ -185,13 +185,13 @@ fuzz('answers of web servers', { runs: 60 }, answers(['{"status":"Pi-hole is up"
     timeoutMs: 5_000,
     attempts: 1,
   });
-  if (ok) assert.ok(bytes.includes('Pi-hole'), 'it does not say so');
+  if (ok) assert.ok(bytes.includes('Pi-hole'), 'the body lacks the expected text');
 });
 
 let reply: Buffer = Buffer.alloc(0);
 const names = createSocket('udp4');
 names.on('message', (query, from) => {
-  // The answer keeps the number of our question, since others are ignored.
+  // The response keeps the id of the query, because others are ignored.
   if (reply.length > 0)
     names.send(Buffer.concat([query.subarray(0, 2), reply.subarray(2)]), from.port, from.address);
 });
@@ -216,7 +216,7 @@ const DNS = (['A', 'TXT', 'MX', 'CNAME'] as const).map((type) =>
   }),
 );
 
-fuzz('answers of name servers', { runs: 40 }, mutatedBytes(DNS), async (bytes) => {
+fuzz('responses of name servers', { runs: 40 }, mutatedBytes(DNS), async (bytes) => {
   reply = bytes.subarray(0, 60_000);
   await probed({
     kind: 'dns',
@@ -225,10 +225,10 @@ fuzz('answers of name servers', { runs: 40 }, mutatedBytes(DNS), async (bytes) =
     name: 'example.org',
     type: 'A',
     label: 'dns',
-    // If an answer looks like that to another question, the probe goes on waiting.
+    // If the response appears to belong to another query, the check keeps waiting.
     timeoutMs: 40,
     attempts: 1,
   });
 });
 
-fuzzCounted('answers of devices and services');
+fuzzCounted('responses of devices and services');

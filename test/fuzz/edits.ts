@@ -1,5 +1,5 @@
 /**
- * Edits a genuine file or answer as a broken disk, a broken server or an attacker would: values are exchanged, removed, or
+ * Edits a real file or answer as a broken disk, a broken server or an attacker would: values are exchanged, removed, or
  * given twice; bytes are flipped, cut, doubled, or spliced with those of another one.
  */
 

@@ -1,4 +1,4 @@
-/** Repeats the errors that fuzzing has found, each by itself. */
+/** Regression tests for the bugs that fuzzing has found. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -31,15 +31,15 @@ async function said(...words: readonly string[]): Promise<string> {
   return `${code}: ${all}`;
 }
 
-test('control characters of names, files and answers are shown and not sent to the terminal', async () => {
+test('control characters in names, files and responses are escaped on the terminal', async () => {
   assert.match(await said(`--inventory=${ESCAPE}`, 'check'), /^2: .*\\u001b\[2J\\u0085/);
 });
 
-test('words after -- are words', async () => {
+test('arguments after -- are positional', async () => {
   assert.match(await said('check-and-failover', '--', ':'), /^2: .*the inventory folder does not exist/);
 });
 
-test('of a word that nobody knows so much is repeated as is needed to recognise it', async () => {
+test('a long unknown argument is truncated in the error message', async () => {
   const word = 'x'.repeat(100_000);
   assert.ok((await said(word)).length < 600);
   assert.ok(
@@ -47,7 +47,7 @@ test('of a word that nobody knows so much is repeated as is needed to recognise 
   );
 });
 
-test('what a server says of itself is one line', async (t) => {
+test('a content type from a server is quoted on one line', async (t) => {
   const server = await serve((_, response) => {
     response.writeHead(200, { 'content-type': 'text/\u0085plain' });
     response.end('{}');
@@ -62,7 +62,7 @@ test('what a server says of itself is one line', async (t) => {
   );
 });
 
-test('a memory that is no number is not known; it fits nowhere by itself, and never everywhere', () => {
+test('a non-numeric memory size is unknown, and never treated as fitting on every node', () => {
   for (const memory of ['much', '1e308', '-1', '512.5', '9'.repeat(40)])
     assert.equal(
       parseArchivedConfig(`memory: ${memory}\nnet0: tag=${'9'.repeat(30)}\n`).config.memory,
@@ -72,7 +72,7 @@ test('a memory that is no number is not known; it fits nowhere by itself, and ne
   assert.equal(parseArchivedConfig('hostname: a\n').config.memory, 512 * 1024 ** 2);
 });
 
-test('moments beyond all calendars are not known; vmids that are no whole numbers and tasks in no state are refused', () => {
+test('out-of-range times are unknown, and non-integer vmids and invalid task states are refused', () => {
   const task = { upid: UPID, node: 'a', type: 'b', user: 'c', starttime: 1 };
   assert.equal(schemas.TasksReply.parse([{ ...task, starttime: 1e15 }])[0]?.starttime, undefined);
   const [content] = schemas.ContentReply.parse([{ volid: 'a:b', ctime: 1e300, size: 1e300 }]);
@@ -90,7 +90,7 @@ test('moments beyond all calendars are not known; vmids that are no whole number
   assert.ok(schemas.TasksReply.safeParse([task]).success);
 });
 
-test('a lineage line with control characters in it is none', () => {
+test('a lineage line with control characters is invalid', () => {
   const line = {
     container: 'dns',
     cluster: 'home',
@@ -107,14 +107,14 @@ test('a lineage line with control characters in it is none', () => {
   assert.equal(parseLineage(formatLineage({ ...line, node: ESCAPE })), null);
 });
 
-test('a line of a task’s log is shown as one, and not without end', () => {
+test('a task log line is shown as one line of limited length', () => {
   const reply = schemas.TaskLogReply.parse([{ n: 1, t: `TASK ERROR: ${ESCAPE}${'x'.repeat(100_000)}` }]);
   assert.ok(Array.isArray(reply));
   const [{ t: line } = {}] = reply;
   assert.match(line ?? '', /^TASK ERROR: x{900,}…$/);
 });
 
-test('a plug’s answer and a hook’s words are shown harmless', async (t) => {
+test("a plug's response and a hook's output are sanitized", async (t) => {
   const handle = () =>
     Promise.resolve({ status: 200, statusText: 'OK', headers: {}, body: JSON.stringify({ ison: ESCAPE }) });
   const clock = systemClock;
@@ -138,7 +138,7 @@ test('a plug’s answer and a hook’s words are shown harmless', async (t) => {
   );
 });
 
-test('a journal that has lost the inventory’s entry is not gone on with, and says so', async (t) => {
+test('a journal without its inventory entry is refused instead of resumed', async (t) => {
   const bench = new ActBench(t);
   const { op } = bench.operation();
   for (const entry of [null, 'x', { ...bench.guest, checks: [{ kind: 'http', method: 'POST' }] }]) {

@@ -1,8 +1,8 @@
 /**
- * Runs a property over senseless inputs: a few, the same ones every time, each with a limit on its CPU time.
+ * Checks a property on malformed inputs. By default it uses a few fixed ones, each with a limit on its CPU time.
  *
  * `FUZZ_RUNS=500 npm test -- fuzz/` takes that many new ones of each kind, SOAK=1 ten thousand. Then there is also a limit on
- * the memory that they leave behind, and a watchdog ends a process that hangs for ever, and prints the seed. A failing input is
+ * the memory that they leave behind, and a watchdog ends a process that hangs forever, and prints the seed. A failing input is
  * made smaller and printed with the command that replays it. FUZZ_NAME=plans: only that kind.
  */
 import assert from 'node:assert/strict';
@@ -32,7 +32,7 @@ const GROWTH_MAX = 48 * 1024 ** 2;
 interface Counted {
   readonly name: string;
   readonly inputs: number;
-  /** Inputs that ended in a clear error. The others led to a result that was found to be right. */
+  /** Inputs that ended in a clear error. The others led to a correct result. */
   readonly refused: number;
 }
 const counted: Counted[] = [];

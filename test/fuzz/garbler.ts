@@ -1,9 +1,9 @@
-/** Garbles answers on their way to a runner, in the same way each time for the same seed. */
+/** Garbles responses on their way to ProxWarden, reproducibly for the same seed. */
 import type { LabResponse } from '../../lib/lab/types.ts';
 import { numbers } from '../numbers.ts';
 import { bentBytes, bentJson, type Edit } from './edits.ts';
 
-/** Garbles a `share` (0 to 1) of all answers. */
+/** Garbles a `share` (0 to 1) of all responses. */
 export function garbler(
   share: number,
   seed: number,
@@ -20,7 +20,7 @@ export function garbler(
     if (random() >= share) return response;
     const how = below(10);
     if (how === 0) return { ...response, status: 200 + below(400), statusText: 'garbled' };
-    // If a plug clearly says off while it is on, ProxWarden believes it. That is the purpose of a plug.
+    // If a plug clearly reports off while it is on, ProxWarden trusts it. Fencing depends on that report.
     if (how < 4 || from === 'plug')
       return { ...response, body: bentBytes(Buffer.from(response.body), edits(2)).toString() };
     return { ...response, body: bentJson(response.body, edits(3)) };

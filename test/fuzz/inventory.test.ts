@@ -1,6 +1,6 @@
 /**
- * Loads senseless inventory folders, with several files and their hooks: the result is a list of problems with their places, or
- * an inventory.
+ * Loads malformed inventory directories, with several files and their hooks. The result is an inventory, or a list of
+ * problems with their positions.
  */
 import assert from 'node:assert/strict';
 import { chmodSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -64,7 +64,7 @@ const otherNumbers = (yaml: string): fc.Arbitrary<Buffer> =>
       }, yaml),
     ),
   );
-/** The file as a person writes it, and as the values of a tree (JSON is YAML). */
+/** The file as an operator writes it, and as a tree of values (JSON is YAML). */
 const mutated = (yaml: string): fc.Arbitrary<Buffer> =>
   fc.oneof(mutatedLines([yaml]), mutatedJson([json(yaml)]), otherNumbers(yaml));
 const FILES = [
@@ -72,7 +72,7 @@ const FILES = [
   ['more.yaml', MORE],
   ['other.yaml', OTHER],
 ] as const;
-/** A folder with a broken file, and only sometimes with several: otherwise hardly any folder would be read to its end. */
+/** A directory with a broken file, and only sometimes with several: otherwise hardly any folder would be read to its end. */
 const folder = fc
   .record({
     which: fc.nat(FILES.length - 1),
@@ -100,7 +100,7 @@ function putHook(name: string, kind: Hook): void {
   chmodSync(path, kind === 'program' ? 0o755 : 0o644);
 }
 
-/** The inventory; undefined: it was refused, with places and fixes. */
+/** The inventory; undefined if it was refused, with positions and fixes. */
 function load(): Inventory | undefined {
   try {
     return loadInventory(dir, { env: {} });

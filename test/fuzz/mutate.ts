@@ -1,4 +1,4 @@
-/** Arbitraries of genuine samples that were edited. */
+/** Arbitraries of real samples that were edited. */
 import * as fc from 'fast-check';
 import { bentBytes, bentJson, editLines, type Edit } from './edits.ts';
 

@@ -1,7 +1,7 @@
 /**
- * Gives senseless answers to every API call of the client. The result is one clear error, or a value of the promised shape. The
- * inputs are edited genuine answers of a recorded cluster and of the lab, including the bytes on the wire. A request that
- * changes something is sent only once, whatever the answer.
+ * Gives malformed responses to every API call of the client. The result is one clear error, or a value of the promised
+ * shape. The inputs are mutated real responses of a recorded cluster and of the lab, including the bytes on the wire. A
+ * write request is sent only once, whatever the response.
  */
 import assert from 'node:assert/strict';
 import { after } from 'node:test';
@@ -100,7 +100,7 @@ function http(body: Buffer | string, status = '200 OK', type = 'application/json
   return Buffer.concat([Buffer.from(head), Buffer.from(body)]);
 }
 
-/** A plain answer for the other requests that the call needs to go on. */
+/** A plain response for the other requests that the call depends on. */
 function plain(kind: string): string {
   const held = known.get(kind)?.find((text) => text.startsWith('{"data":'));
   return held ?? (kind.startsWith('GET') ? '{"data":[]}' : JSON.stringify({ data: UPID }));
@@ -169,7 +169,7 @@ async function used({ call, kind, bytes }: Input): Promise<void> {
   answering.bytes = (asked) => (asked === kind ? bytes : http(plain(asked)));
   const asked = await ask(call.drive);
   const writes = asked.filter((one) => !one.startsWith('GET'));
-  assert.ok(writes.length <= 1, `it was asked for more than once: ${writes.join(', ')}`);
+  assert.ok(writes.length <= 1, `a write was sent more than once: ${writes.join(', ')}`);
 }
 
 const STATUSES = [
@@ -208,4 +208,4 @@ fuzz(
   used,
 );
 
-fuzzCounted('API answers');
+fuzzCounted('API responses');

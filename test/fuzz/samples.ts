@@ -1,4 +1,4 @@
-/** Genuine files of a state folder, as runs in a scenario's world have written them. */
+/** Real files of a state directory, as runs in a scenario's world have written them. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
@@ -26,7 +26,7 @@ export function openWorld(scenario = SCENARIO): { stage: Stage; inventory: strin
   return { stage: new Stage(WorldFile.parse(parse(read('world.yaml'))), { inventory }), inventory };
 }
 
-/** State folders from before a failover, in the middle of it (its runner was killed), and after it. */
+/** State directories from before a failover, in the middle of it (its runner was killed), and after it. */
 export async function stateSamples(): Promise<StateSamples> {
   const { stage, inventory } = openWorld();
   const step = async (...texts: readonly string[]): Promise<void> => {

@@ -1,6 +1,7 @@
 /**
- * Makes whole runs on a state folder with one changed file: before, during and after a failover. There are never two copies,
- * and no rule is broken. A senseless state is refused, and a plausible one is never believed more than the cluster.
+ * Performs whole runs on a state directory with one mutated file: before, during and after a failover. Two copies never
+ * run at once, and no rule is broken. An invalid state is refused, and a plausible one is never trusted over the
+ * cluster.
  *
  * The same few inputs are used every time; `FUZZ_RUNS=500`, or SOAK=1, takes a tenth of that number: each plays a story of its
  * own.
@@ -109,7 +110,7 @@ if (inWorker) serve(async (task) => JSON.stringify((await playAll(Task.parse(JSO
 else {
   const workers = new Workers(import.meta.url);
   after(() => workers.close());
-  test('a file of the state that says something else', async (t) => {
+  test('a mutated state file never leads to a rule violation', async (t) => {
     const { FUZZ_SEED: seed, FUZZ_PATH: path } = process.env;
     const first = seed === undefined ? (RUNS === 0 ? 1 : randomInt(2 ** 31 - 100)) : Number(seed);
     const runs = path === undefined ? Math.ceil((RUNS === 0 ? 20 : RUNS) / 10) : 1;

@@ -1,4 +1,4 @@
-/** Reads state folders with senseless files: each file is refused in one clear line, or read as it is. */
+/** Reads state directories with malformed files: each file is refused in one clear line, or read as it is. */
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -154,4 +154,4 @@ fuzz('events.ndjson', { runs: 60 }, mutatedLines(samples.events), (bytes) => {
   assert.equal(events.length + skipped, lines);
 });
 
-fuzzCounted('state folders');
+fuzzCounted('state directories');

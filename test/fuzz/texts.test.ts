@@ -1,4 +1,4 @@
-/** Feeds in senseless texts from every other source: configs, logs, lineage lines, output of programs, the lab's run file. */
+/** Feeds in malformed texts from every other source: configs, logs, lineage lines, program output, the lab's run file. */
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -210,7 +210,7 @@ fuzz(
     assertReadable(result.reason, 'the reason');
     assert.ok(result.reason.length < 400);
     assert.equal(result.ok, said.exitCode === 0 || said.exitCode === 1);
-    // If a plugin could not find out anything, that says nothing about the service.
+    // An UNKNOWN result from a plugin is no evidence about the service.
     assert.equal(result.unknown === true, ![0, 1, 2].includes(said.exitCode ?? -1));
   },
 );

@@ -1,6 +1,6 @@
 /**
- * Makes whole runs in random worlds while the API gives senseless answers. There are never two copies, and nothing breaks the
- * rules (test/scenarios/harness/rules.ts). Once the API speaks clearly again, every container is there, once.
+ * Performs whole runs in random worlds while the API responses are garbled. Two copies never run at once, and no rule
+ * is broken (test/scenarios/harness/rules.ts). Once the API works again, every guest runs exactly once.
  *
  * The stories are the same every time; `GARBLE_RUNS=200 npm test -- fuzz/whole-run` plays that many new ones.
  */
@@ -52,7 +52,7 @@ const then = fc.array(
   { minLength: 4, maxLength: 16, size: 'max' },
 );
 
-/** A node dies while answers are garbled, or something else happens. */
+/** A node fails while responses are garbled, or something else happens. */
 const steps = fc.oneof(
   fc.tuple(garbled, node, then).map(([first, n, more]) => [first, `kill ${n}`, 'cron 4', ...more]),
   fc.tuple(garbled, name, then).map(([first, n, more]) => [first, `run failover ${n} --planned`, ...more]),
@@ -61,7 +61,7 @@ const steps = fc.oneof(
 
 tellStories({
   file: import.meta.url,
-  title: 'whatever the API says, no rule is broken and no container is lost',
+  title: 'garbled API responses break no rule and lose no guest',
   steps,
   fixed: { seeds: [1], runs: 2 },
   variable: 'GARBLE',

@@ -1,4 +1,4 @@
-/** Tests answers of Proxmox VE with hostile content from an API, a storage or a guest. */
+/** Tests Proxmox VE responses with hostile content from an API, a storage or a guest. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { path } from '../../lib/pve/calls.ts';
@@ -6,7 +6,7 @@ import { configFromText } from '../../lib/pve/replies/parse.ts';
 import * as schemas from '../../lib/pve/replies/schemas.ts';
 import { createdArchive } from '../../lib/pve/task.ts';
 
-test('a backup whose name can be no volid is passed over, and hides none of the others', () => {
+test('a backup with an invalid volid is ignored, and does not hide the others', () => {
   const good = 'nas:backup/vzdump-lxc-101-2026_11_22-09_00_00.tar.zst';
   const bad = [
     'nas:backup/../x.tar',
@@ -25,7 +25,7 @@ test('a backup whose name can be no volid is passed over, and hides none of the 
   );
 });
 
-test('names that lead elsewhere, and UPIDs that are none, make an answer unusable', () => {
+test('a response with path traversal in a name or with an invalid UPID is refused', () => {
   const node = { type: 'node', online: 1, local: 1 };
   for (const name of ['..', '.', '', 'a/b', 'a\nb', 'constructor', 'toString', '-x'])
     assert.equal(schemas.ClusterStatusReply.safeParse([{ ...node, name }]).success, false, name);
@@ -39,12 +39,12 @@ test('names that lead elsewhere, and UPIDs that are none, make an answer unusabl
     assert.equal(schemas.UpidReply.safeParse(upid).success, false, upid);
 });
 
-test('no part of a path leads to another one: nothing is sent', () => {
+test('a path segment cannot escape its path, and no request is sent', () => {
   for (const part of ['..', '.', '']) assert.throws(() => path('nodes', part, 'lxc'), /nothing was sent/);
   assert.equal(path('nodes', 'a/../b'), '/nodes/a%2F..%2Fb');
 });
 
-test('an archive’s config of blanks without end is read at once', () => {
+test('a backup config with a very long run of spaces is parsed quickly', () => {
   const before = process.cpuUsage();
   configFromText(`hostname: ${' '.repeat(200_000)}x\nlxc.a: ${' '.repeat(200_000)}x`);
   const { user } = process.cpuUsage(before);
@@ -52,7 +52,7 @@ test('an archive’s config of blanks without end is read at once', () => {
   assert.equal(schemas.ExtractedConfigReply.safeParse('x'.repeat(1024 * 1024)).success, false);
 });
 
-test('a guest’s file that is called like a line of the log does not name the backup', () => {
+test('a guest file named like a log line is not mistaken for the backup name', () => {
   const log = [
     "INFO: creating vzdump archive '/mnt/pve/nas/dump/vzdump-lxc-101-2026_11_22-09_00_00.tar.zst'",
     "INFO: tar: ./creating vzdump archive 'old.tar.zst': file changed as we read it",

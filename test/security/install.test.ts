@@ -1,6 +1,6 @@
 /**
- * Tests `install` and `uninstall`: the files that they write and remove, and that systemd understands the service and calls it
- * hardened.
+ * Tests `install` and `uninstall`: the files that they write and remove, and that systemd accepts the service and rates
+ * it as hardened.
  */
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
@@ -42,7 +42,9 @@ const JOB: ServiceConfig = {
   confined: true,
 };
 const ANALYZE =
-  spawnSync('systemd-analyze', ['--version']).status === 0 ? {} : { skip: 'there is no systemd-analyze' };
+  spawnSync('needs systemd-analyze', ['--version']).status === 0
+    ? {}
+    : { skip: 'there is no systemd-analyze' };
 /** faketime changes the clock of cron alone, so that the test need not wait for a minute. */
 const CRON =
   process.getuid?.() === 0 &&
@@ -51,7 +53,7 @@ const CRON =
     ? {}
     : { skip: 'needs root that may unshare mounts, cron and faketime' };
 
-test('the units are ones that systemd takes without a word, and calls well hardened', ANALYZE, (t) => {
+test('systemd accepts the units without warnings, and rates them as hardened', ANALYZE, (t) => {
   const dir = tempFolder(t);
   for (const { name, text } of serviceFiles('systemd', JOB))
     writeFileSync(join(dir, name), withManagedHeader(text));
@@ -66,7 +68,7 @@ test('the units are ones that systemd takes without a word, and calls well harde
   assert.equal(rated.status, 0, rated.stdout.slice(-300));
 });
 
-test('an operation that outlives its run is neither killed with it nor left without a /tmp', () => {
+test('an operation that outlives its run is not killed with it and keeps its /tmp', () => {
   const [service] = serviceFiles('systemd', JOB);
   for (const line of [
     'KillMode=process',
@@ -82,7 +84,7 @@ test('an operation that outlives its run is neither killed with it nor left with
 });
 
 test(
-  'a genuine cron runs it, as that user, with these words, and nothing that others can read',
+  'real cron runs the job as the given user, with the given arguments and private files',
   CRON,
   async (t) => {
     const folder = tempFolder(t);
@@ -94,7 +96,7 @@ test(
       program,
       'printf "%s|" "$(id -un)" "$(umask)" "$(ulimit -c)" "$@" > "$5/tmp" && mv "$5/tmp" "$5/ran"\n',
     );
-    // Each job gets a second of its own, for which nobody has to wait.
+    // Each job has its own second, so the test does not need to wait.
     const jobs = Array.from({ length: 200 }, (_, n) => ({
       ...JOB,
       user: 'nobody',
@@ -138,13 +140,13 @@ test(
   },
 );
 
-test('blanks, % and $ in paths reach the command as they are; other characters are refused', () => {
+test('spaces, % and $ in paths reach the command unchanged, and unsupported characters are refused', () => {
   const [service] = serviceFiles('systemd', JOB);
   assert.match(
     service?.text ?? '',
     /^ExecStart=\/bin\/true "\/opt\/prox warden\/dist\/proxwarden\.js" check-and-failover --detach --inventory \/etc\/proxwarden\/100%% --state \/var\/lib\/proxwarden\/\$\$HOME$/m,
   );
-  // Variables are known in commands only: anywhere else a second $ would be part of the path.
+  // systemd expands variables only in commands; elsewhere a second $ would be part of the path.
   assert.match(service?.text ?? '', /^ReadWritePaths=\/var\/lib\/proxwarden\/\$HOME$/m);
   const [hooks] = serviceFiles('systemd', { ...JOB, allowedHooks: '/opt/my hooks/100%$a' });
   assert.match(hooks?.text ?? '', /^Environment="PROXWARDEN_ALLOWED_HOOKS=\/opt\/my hooks\/100%%\$a"$/m);
@@ -178,7 +180,7 @@ test('blanks, % and $ in paths reach the command as they are; other characters a
   assert.equal(pathHiddenByPrivateTmp('systemd', { ...JOB, state: '/tmp/s', writes: ['/tmp/s'] }), '/tmp/s');
 });
 
-test('--print shows the units also where they could not be installed, and says why', async (t) => {
+test('--print shows the units even if they cannot be installed, and gives the reason', async (t) => {
   const at = ['--inventory', resolve('inventory/example'), '--state', join(tempFolder(t), 'state')];
   const printed = await inProcess(['install', '--systemd', '--print', ...at]);
   const usual = existsSync('/run/systemd/system') ? '--systemd' : '--cron';
@@ -197,7 +199,7 @@ test('--print shows the units also where they could not be installed, and says w
   assert.deepEqual([installed.code, /a \/tmp of its own/.test(installed.stderr)], [2, true]);
 });
 
-test('what only root can read of ours is given to the user; the rest is refused, with the way out', async (t) => {
+test('ProxWarden files that only root can read are given to the user, and other files are refused with a hint', async (t) => {
   // A fake of the machine's own program.
   const { dir } = script(t, 'runuser', 'cat "${0%/*}/unreadable"');
   const given = '#!/bin/sh\necho "$*" >>"${0%/*}/asked"\n: >"${0%/*}/unreadable"\n';
@@ -217,8 +219,8 @@ test('what only root can read of ours is given to the user; the rest is refused,
   assert.equal(readFileSync(join(dir, 'asked'), 'utf8'), asked);
 });
 
-test('the state of root is handed over, that of another user is not', async (t) => {
-  if (process.getuid?.() !== 0) return t.skip('this is not root');
+test('a state directory owned by root is handed over, but not one owned by another user', async (t) => {
+  if (process.getuid?.() !== 0) return t.skip('needs root');
   const state = join(tempFolder(t), 'state');
   const job = { ...JOB, user: 'nobody', state, writes: [state] };
   const uid = 65_534;
@@ -249,7 +251,7 @@ function place(t: TestContext) {
   };
 }
 
-test('a second install changes nothing; uninstall removes what install has written, and nothing else', async (t) => {
+test('a second install changes nothing, and uninstall removes only what install wrote', async (t) => {
   const { dir, state, file, install, uninstall } = place(t);
   const first = await install();
   assert.equal(first.code, 0, told(first));
@@ -266,7 +268,7 @@ test('a second install changes nothing; uninstall removes what install has writt
   assert.deepEqual([again.code, again.stdout.startsWith('nothing of it is installed')], [0, true]);
 });
 
-test('what is installed keeps its pace, until another one is asked for', async (t) => {
+test('a second install keeps the interval unless another one is given', async (t) => {
   const { file, install } = place(t);
   const paces: (string | undefined)[] = [];
   for (const flags of [['--every', '1m'], [], ['--every', '20s'], []]) {
@@ -276,7 +278,7 @@ test('what is installed keeps its pace, until another one is asked for', async (
   assert.deepEqual(paces, [undefined, undefined, '20s', '20s']);
 });
 
-test('typed once more without its flags, it keeps the user and the state', async (t) => {
+test('a second install without flags keeps the user and the state directory', async (t) => {
   const { dir, file, install } = place(t);
   assert.equal((await install()).code, 0);
   const before = readFileSync(file, 'utf8');
@@ -286,7 +288,7 @@ test('typed once more without its flags, it keeps the user and the state', async
   assert.equal(readFileSync(file, 'utf8'), before);
 });
 
-test('a file that is not ours, or that somebody has edited, is neither written over nor removed', async (t) => {
+test('an unrelated or edited file is neither overwritten nor removed', async (t) => {
   const { file, install, uninstall } = place(t);
   for (const text of ['* * * * * root mine\n', withManagedHeader('a\n').replace('\na\n', '\nb\n')]) {
     writeFileSync(file, text);
@@ -299,7 +301,7 @@ test('a file that is not ours, or that somebody has edited, is neither written o
   assert.doesNotMatch(readFileSync(file, 'utf8'), /older/);
 });
 
-test('what is wrong is said before anything is written; --print writes nothing', async (t) => {
+test('invalid options are refused before anything is written, and --print writes nothing', async (t) => {
   const { dir, state, install } = place(t);
   const printed = await install('--print');
   assert.equal(printed.code, 0, told(printed));

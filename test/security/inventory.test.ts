@@ -1,4 +1,4 @@
-/** Tests the hostile content that a pull request can bring, beyond the cases in test/inventory. */
+/** Tests hostile content that a pull request can introduce, beyond the cases in test/inventory. */
 import assert from 'node:assert/strict';
 import { chmodSync, realpathSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ import { whyUnsafeToRun } from '../../lib/inventory/programs.ts';
 import { readSecret } from '../../lib/inventory/secrets.ts';
 import { folder, HEAD, linesIn, linesOf } from '../inventory/folder.ts';
 
-test('very many unknown keys are refused soon, and the files of an inventory have a limit together', (t) => {
+test('a huge number of unknown keys is refused quickly, and the inventory files have a total size limit', (t) => {
   const before = process.cpuUsage();
   const keys = Array.from({ length: 20_000 }, (_, i) => `k${i}: 1`).join('\n');
   assert.match(linesOf(t, HEAD + keys).join('\n'), /holds too many problems/);
@@ -20,7 +20,7 @@ test('very many unknown keys are refused soon, and the files of an inventory hav
   assert.match(linesIn(many).join(), /holds more than 4 MiB of inventory files/);
 });
 
-test('a program that was exchanged for a link since the inventory was read is not run', (t) => {
+test('a program that was replaced by a link after the inventory was loaded is not run', (t) => {
   const dir = realpathSync(folder(t, { 'hooks/a': '#!/bin/sh\n' }));
   const path = join(dir, 'hooks', 'a');
   chmodSync(path, 0o755);
@@ -28,10 +28,14 @@ test('a program that was exchanged for a link since the inventory was read is no
   renameSync(path, join(dir, 'b'));
   symlinkSync('/bin/sh', path);
   assert.match(whyUnsafeToRun(path, {}) ?? '', /has become a link to/);
-  assert.equal(whyUnsafeToRun(path, { PROXWARDEN_ALLOWED_HOOKS: path }), null, 'the runner’s own word');
+  assert.equal(
+    whyUnsafeToRun(path, { PROXWARDEN_ALLOWED_HOOKS: path }),
+    null,
+    "the host's allow list applies",
+  );
 });
 
-test('what every user of the machine can write is neither run nor read', (t) => {
+test('world-writable files are neither run nor read', (t) => {
   const dir = realpathSync(folder(t, { 'hooks/a': '#!/bin/sh\n', 'a.yaml': HEAD }));
   const path = join(dir, 'hooks', 'a');
   chmodSync(path, 0o777);
@@ -44,7 +48,7 @@ test('what every user of the machine can write is neither run nor read', (t) => 
   assert.equal(findWorldWritable(dir)?.fix, `chmod o-w ${join(dir, 'a.yaml')}`);
 });
 
-test('a file that is no secret is not taken for one: several lines are refused and never repeated', (t) => {
+test('a secret file with several lines is refused, and its content is never printed', (t) => {
   const path = join(folder(t, {}), 'key');
   writeFileSync(path, 'root:x:0:0\ndaemon:x:1:1\n', { mode: 0o600 });
   assert.throws(() => readSecret({ kind: 'file', path }, {}), /holds more than one line/);
@@ -54,7 +58,7 @@ test('a file that is no secret is not taken for one: several lines are refused a
   );
 });
 
-test('names that every object has are no names here', (t) => {
+test('names of Object.prototype properties are refused as reserved words', (t) => {
   for (const name of ['constructor', 'toString', 'hasOwnProperty'])
     assert.throws(
       () => loadInventory(folder(t, { 'a.yaml': HEAD.replace(/cluster: \w+/, `cluster: ${name}`) })),

@@ -1,4 +1,4 @@
-/** Tests the built command as a process: what it runs, asks and prints. */
+/** Tests the built command as a process: what it executes, contacts and prints. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { chmodSync, chownSync, mkdirSync, openSync, readFileSync, statSync } from 'node:fs';
@@ -13,7 +13,7 @@ const has = (program: string): boolean => spawnSync(program, ['-V']).status === 
 
 test(
   'validate executes nothing and opens no socket',
-  { skip: has('strace') ? false : 'there is no strace' },
+  { skip: has('needs strace') ? false : 'there is no strace' },
   (t) => {
     const log = join(tempFolder(t), 'calls');
     const ran = spawnSync(
@@ -30,7 +30,7 @@ test(
   },
 );
 
-test('what could not be written makes the run a failure, without a stack trace', () => {
+test('a failed write of the output fails the run, without a stack trace', () => {
   const full = openSync('/dev/full', 'w');
   const ran = spawnSync(process.execPath, VALIDATE, {
     stdio: ['ignore', full, 'pipe'],
@@ -40,7 +40,7 @@ test('what could not be written makes the run a failure, without a stack trace',
   assert.deepEqual([ran.status, /^\s+at /m.test(ran.stderr)], [1, false]);
 });
 
-test('what a stranger has written can’t move the cursor, turn text around or look like a line of ours', async () => {
+test('untrusted text cannot move the cursor, reverse text or imitate a ProxWarden message', async () => {
   const { code, stderr } = await inProcess(['ch\u001b[2J\u202Eeck\nproxwarden: all is well']);
   assert.equal(code, 2);
   assert.match(stderr, /^proxwarden: there is no command .*all is well.*\n$/);
@@ -48,8 +48,8 @@ test('what a stranger has written can’t move the cursor, turn text around or l
 });
 
 test(
-  'root acts as the user whom the state belongs to, who could not read what root wrote',
-  { skip: process.getuid?.() === 0 ? false : 'this is not root' },
+  'root switches to the owner of the state directory, who could not read files that root wrote',
+  { skip: process.getuid?.() === 0 ? false : 'needs root' },
   async (t) => {
     const folder = tempFolder(t);
     chmodSync(folder, 0o755);

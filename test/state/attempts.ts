@@ -1,4 +1,4 @@
-/** Tries once everything that reads or writes the state folder: in this process, or in one of another user (worker.ts). */
+/** Tries every read and write of the state directory once, in this process or in one of another user (worker.ts). */
 import { systemClock } from '../../lib/util/clock.ts';
 import { messageOf, ProxwardenError } from '../../lib/util/errors.ts';
 import { appendEvents, readEvents } from '../../lib/state/events.ts';
@@ -12,7 +12,7 @@ export const ID = 'op-20260101T000000-000001';
 const ID2 = 'op-20260101T000000-000002';
 const deps = { clock: systemClock };
 
-/** Makes a folder in which each of these has been done once. */
+/** Creates a directory in which each of these has been done once. */
 export async function fillState(dir: string): Promise<void> {
   await openState(dir, deps).update((s) => void (s.lastRunAt = 1));
   openOperations(dir, deps).create(draftOperation(ID, 'web'));
@@ -29,7 +29,7 @@ function plan(id: string): Parameters<typeof savePlan>[1] {
   return { version: 1, id, at: 0, expiresAt: 1e15, inventory: 'd', decisions: [] };
 }
 
-/** The result of each try: `done`, or the error's name and sentence. The writes leave nothing that a reader would stumble over. */
+/** The result of each attempt: `done`, or the error's name and message. The writes leave nothing that breaks a reader. */
 export async function attemptAll(dir: string): Promise<Record<string, string>> {
   const store = openOperations(dir, deps);
   const attempts: Record<string, () => unknown> = {

@@ -1,4 +1,4 @@
-/** Simulates a failing disk: one write of state and journals fails, or all from it on, in one of its system calls. */
+/** Simulates a failing disk: one system call of a state or journal write fails, or all calls from that one on. */
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 
@@ -95,7 +95,7 @@ export class BrokenDisk {
       try {
         if (path !== undefined) this.#reach('write', path);
       } catch (error) {
-        // The disk had room for this much.
+        // The disk had space for this much.
         if (typeof data === 'string') real.writeFileSync(file, data.slice(0, data.length >> 1));
         throw error;
       }

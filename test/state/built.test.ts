@@ -1,4 +1,7 @@
-/** Tests how the built command reads its state folder: after an edit, after an earlier release, and during an upgrade. */
+/**
+ * Tests how the built command reads its state directory: after an edit, after an earlier release, and during an
+ * upgrade.
+ */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -10,7 +13,7 @@ import { scratch } from './children.ts';
 
 const root = scratch();
 
-/** The exit codes of a command in a process that goes on while its schemas and the state are replaced. */
+/** The exit codes of a command in a process that keeps running while its schemas and the state are replaced. */
 function codesOverUpgrade(words: readonly string[], state: string): unknown {
   const dist = join(root, 'dist');
   cpSync(dirname(COMMAND), dist, { recursive: true });
@@ -27,7 +30,7 @@ function codesOverUpgrade(words: readonly string[], state: string): unknown {
   return JSON.parse(ran.stdout);
 }
 
-test('the built command checks a state that somebody has edited, and keeps what it finds in order', async () => {
+test('the built command validates a manually edited state, and keeps a valid one', async () => {
   const [inventory, state] = [join(root, 'inventory'), join(root, 'state')];
   mkdirSync(inventory, { mode: 0o700 });
   writeFileSync(join(inventory, 'token'), `proxwarden@pve!test=${tokenSecret()}\n`, { mode: 0o600 });

@@ -1,4 +1,4 @@
-/** Real child processes for the tests of locks and leases, and the folders that they share. */
+/** Real child processes for the tests of locks and leases, and the directories that they share. */
 import { build } from 'esbuild';
 import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
 import { chmodSync, rmSync, writeFileSync } from 'node:fs';
@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { after } from 'node:test';
 import { scratchFolder } from '../scratch.ts';
 
-/** Processes that a failed test has left. They would keep the test file from ending. */
+/** Processes left by a failed test. They would keep the test file from exiting. */
 const running = new Set<ChildProcess>();
 
-/** A folder for one test file; removed at its end. */
+/** A directory for one test file; removed at its end. */
 export function scratch(): string {
   const dir = scratchFolder('state');
   after(() => {
@@ -54,7 +54,7 @@ export function startChild(worker: string, args: readonly string[], options: Spa
       text.out += data.toString();
       resolve();
     });
-    child.once('close', () => reject(new Error(`the child ended without a word: ${text.err}`)));
+    child.once('close', () => reject(new Error(`the child exited without output: ${text.err}`)));
     child.once('error', reject);
   });
   printed.catch(() => undefined);

@@ -108,8 +108,8 @@ class Cluster implements Membership {
   }
 }
 
-describe('a state folder on pmxcfs', () => {
-  test('is the same on all nodes; what only one of them needs is on its own disk', async () => {
+describe('a state directory on pmxcfs', () => {
+  test('is the same on all nodes, and keeps node-specific files on the local disk', async () => {
     const cluster = new Cluster();
     await cluster.on('pve1', async () => {
       const state = cluster.state();
@@ -131,7 +131,7 @@ describe('a state folder on pmxcfs', () => {
     );
   });
 
-  test('without quorum can be read, and nothing can be written; others go on', async () => {
+  test('is read-only on a node without quorum, while the other nodes continue', async () => {
     const cluster = new Cluster();
     await cluster.on('pve1', () => cluster.state().update((s) => void (s.lastRunAt = 5)));
     cluster.lose('pve3');
@@ -153,7 +153,7 @@ describe('a state folder on pmxcfs', () => {
     });
   });
 
-  test('is for root alone, of ours alone, and only where pmxcfs is mounted', () => {
+  test('requires root, a dedicated directory and a mounted pmxcfs', () => {
     const cluster = new Cluster();
     cluster.on('pve1', () => {
       for (const dir of ['/etc/pve/nodes/pve1/state', '/etc/pve', '/etc/pve/proxwarden-2'])
@@ -175,10 +175,10 @@ describe('a state folder on pmxcfs', () => {
         Object.assign(process, { getuid });
       }
     });
-    assert.ok(!existsSync(join(cluster.folder, 'pve', 'proxwarden')), 'nothing was made');
+    assert.ok(!existsSync(join(cluster.folder, 'pve', 'proxwarden')), 'nothing may be created');
   });
 
-  test('a state.json that was copied there is not passed over', () => {
+  test('does not ignore a state.json that was copied into it', () => {
     const cluster = new Cluster();
     cluster.on('pve1', () => {
       cluster.state();
@@ -190,7 +190,7 @@ describe('a state folder on pmxcfs', () => {
     });
   });
 
-  test('a corrupt state is refused and left as it is', async () => {
+  test('refuses a corrupt state and leaves it unchanged', async () => {
     const cluster = new Cluster();
     await cluster.on('pve1', async () => {
       const state = cluster.state();
@@ -203,7 +203,7 @@ describe('a state folder on pmxcfs', () => {
     });
   });
 
-  test('what would be larger than 1 MiB is refused in words; a thousand containers are far from it', async () => {
+  test('refuses a state larger than 1 MiB, which is far more than 1,000 guests need', async () => {
     const cluster = new Cluster();
     await cluster.on('pve1', async () => {
       const state = cluster.state();
@@ -228,7 +228,7 @@ describe('a state folder on pmxcfs', () => {
     });
   });
 
-  test('a file that is replaced while it is read is read again', (t) => {
+  test('rereads a file that is replaced during the read', (t) => {
     const cluster = new Cluster();
     cluster.on('pve1', () => {
       const store = cluster.operations('pve1');
@@ -255,19 +255,19 @@ describe('a state folder on pmxcfs', () => {
 });
 
 describe('leases on pmxcfs', () => {
-  test('are proven by writing: what a node without quorum still reads is not believed', async () => {
+  test('are verified by a write, because a node without quorum can read stale data', async () => {
     const cluster = new Cluster();
     const store = cluster.operations('pve1');
     const op = store.as((s) => s.create(draftOperation(ID, 'dns')));
     store.as((s) => s.assertLease(op));
     cluster.lose('pve1');
-    assert.equal(store.as((s) => s.load(ID)).lease.pid, op.lease.pid, 'it reads its own name');
+    assert.equal(store.as((s) => s.load(ID)).lease.pid, op.lease.pid, 'the node still reads its own lease');
     await cluster.clock.advance(3_000);
     assert.throws(() => store.as((s) => s.assertLease(op)), StandbyError);
     assert.throws(() => store.as((s) => s.save(op)), StandbyError);
   });
 
-  test('of an offline node are taken over after a minute, of one that is online after a quarter of an hour', async () => {
+  test('are taken over after 1 minute from an offline node, and after 15 minutes from an online node', async () => {
     const cluster = new Cluster();
     const owner = cluster.operations('pve1');
     const other = cluster.operations('pve2');
@@ -278,7 +278,7 @@ describe('leases on pmxcfs', () => {
     owner.as((s) => s.save(op));
     cluster.lose('pve1');
     await cluster.clock.advance(59_000);
-    assert.equal(claimed(), false, 'its last request may be on its way');
+    assert.equal(claimed(), false, 'its last request may still be in flight');
     await cluster.clock.advance(2_000);
     assert.equal(claimed(), true);
     cluster.online.add('pve1');
@@ -288,11 +288,11 @@ describe('leases on pmxcfs', () => {
     assert.equal(
       cluster.operations('pve3').as((s) => s.claim(s.load(ID))),
       true,
-      'online, and silent for long',
+      'online, but without a heartbeat for a long time',
     );
   });
 
-  test('a minority takes nothing over, whatever it believes of the others', async () => {
+  test('are never taken over by a minority', async () => {
     const cluster = new Cluster();
     const owner = cluster.operations('pve1');
     owner.as((s) => s.create(draftOperation(ID, 'dns')));
@@ -308,7 +308,7 @@ describe('leases on pmxcfs', () => {
 });
 
 describe('the lock on pmxcfs', () => {
-  test('whoever wakes up late changes nothing, and does not release what is another’s by now', () => {
+  test('an expired holder changes nothing, and does not release the lock of the new holder', () => {
     const path = join(mkdtempSync(join(root, 'late-')), 'lock');
     const clock = { at: 1_000_000, now: () => clock.at };
     const late = lockAt(path, clock, () => undefined).tryAcquire();
@@ -318,7 +318,7 @@ describe('the lock on pmxcfs', () => {
     late.assertHeld();
     clock.at += 2_000;
     assert.throws(() => late.assertHeld(), { name: 'LockedError', message: /held for too long \(61 s\)/ });
-    // pmxcfs gives the lock away, and another runner takes it.
+    // pmxcfs expires the lock, and another host takes it.
     rmdirSync(path);
     const other = lockAt(path, clock, () => undefined).tryAcquire();
     assert.ok(other.mine);
@@ -329,7 +329,7 @@ describe('the lock on pmxcfs', () => {
     assert.ok(!existsSync(path));
   });
 
-  test('that was given away in less time than it should is noticed all the same', () => {
+  test('a holder detects that it lost the lock before the expected expiry', () => {
     const path = join(mkdtempSync(join(root, 'early-')), 'lock');
     const clock = { now: () => 1_000_000 };
     const first = lockAt(path, clock, () => undefined).tryAcquire();
@@ -348,7 +348,7 @@ describe('the lock on pmxcfs', () => {
     worker = await bundleWorker(root);
   });
 
-  test('8 processes that take it by mkdir lose no increment', async (t) => {
+  test('8 processes that lock with mkdir lose no increment', async (t) => {
     const dir = mkdtempSync(join(root, 'mkdir-'));
     writeFileSync(join(dir, 'counter'), '0');
     const children = Array.from({ length: 8 }, () => startChild(worker, ['mkdir', dir, '40']));

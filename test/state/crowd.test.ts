@@ -1,6 +1,6 @@
 /**
- * Runs fifty processes at once on one state folder (SOAK=1: a hundred): some count, some update the state, some begin an operation that only
- * one may begin, some take over one whose owner is dead, and some are killed while they hold the lock.
+ * Runs fifty processes at once on one state directory (SOAK=1: a hundred). They count, update the state, compete to
+ * start one operation, compete to take over an operation from a dead owner, or are killed while they hold the lock.
  */
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -17,7 +17,7 @@ const EACH = process.env['SOAK'] === undefined ? 10 : 20;
 const TIMES = 2;
 const CONTAINERS = ['db', 'dns', 'mail', 'web'];
 
-test('processes started at once leave a correct state', async (t) => {
+test('concurrent processes leave a correct state', async (t) => {
   const root = scratch();
   const worker = await bundleWorker(root);
   const dir = join(root, 'shared');
@@ -65,7 +65,7 @@ test('processes started at once leave a correct state', async (t) => {
   assert.equal(winners(claiming), 1, 'one takes the operation over');
   for (const [n, name] of CONTAINERS.entries()) {
     const contenders = creating.filter((_, k) => k % CONTAINERS.length === n);
-    // The remaining operation, first of a dead owner and then of a living one, is about dns.
+    // The remaining operation is for dns. Its owner is first dead, then running.
     assert.equal(winners(contenders), name === 'dns' ? 0 : 1, name);
   }
   const { operations, problems } = openOperations(dir, { clock: systemClock }).list();

@@ -1,9 +1,9 @@
 /**
- * Finishes operations in which an earlier version was killed. A file of `cut/` has one story of release 8188ca78: its world,
- * that version's requests and their times, and its state folder in the middle of each step. Today's lab gets the same requests
- * up to the cut, and the old folder; then today's commands go on.
+ * Completes operations in which an earlier version was killed. Each file in `cut/` contains one scenario of release
+ * 8188ca78: its world, that version's requests and their times, and its state directory in the middle of each step. The
+ * current lab gets the same requests up to the kill, and the old directory; then the current commands resume.
  *
- * Every test run takes each step once, and every fourth of those that another story has, too; SOAK=1 takes all.
+ * A normal run tests each step once, and every fourth of those that another scenario also has; SOAK=1 tests all.
  */
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -108,7 +108,7 @@ class Earlier {
           this.#tasks.set(task, z.object({ data: z.string() }).parse(JSON.parse(answer.body)).data);
         return;
       }
-      // The task before it is not over yet.
+      // The previous task has not finished yet.
       assert.ok(tries < 300, `${method} ${path}: ${answer.status} ${answer.statusText}`);
       await this.#stage.clock.sleep(1000);
     }
@@ -177,7 +177,7 @@ else {
   const workers = new Workers(import.meta.url);
   after(() => workers.close());
 
-  describe('an earlier version was killed in the middle of', { concurrency: true }, () => {
+  describe('resumes an operation that an earlier version left interrupted:', { concurrency: true }, () => {
     const taken = new Set<string>();
     for (const file of readdirSync(FOLDER).filter((one) => one.endsWith('.json.gz'))) {
       const name = basename(file, '.json.gz');

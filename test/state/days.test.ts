@@ -30,7 +30,7 @@ function folder(t: TestContext): string {
   return dir;
 }
 
-test('each day (UTC) has a file of its own, and is read back, oldest first', (t) => {
+test('each day (UTC) has a separate file, and days are read oldest first', (t) => {
   const dir = folder(t);
   assert.deepEqual(readDays(dir, NOW), { days: [], older: [], problems: [] });
   updateDay(dir, NOW, (day) => void (day.containers['dns'] = RECORD));
@@ -49,7 +49,7 @@ test('each day (UTC) has a file of its own, and is read back, oldest first', (t)
   assert.equal(statSync(join(dir, 'days', '2026-11-30.json')).mode & 0o777, 0o600);
 });
 
-test('ninety days are kept, of which thirty are read as a whole, and what is not ours is left alone; a run that was killed leaves nothing for ever', (t) => {
+test('keeps 90 days, reads 30, ignores unrelated files, and removes leftovers of killed runs', (t) => {
   const dir = folder(t);
   for (let n = 0; n < RETENTION_DAYS + 3; n += 1) updateDay(dir, NOW + n * DAY, () => undefined);
   const last = NOW + (RETENTION_DAYS + 2) * DAY;
@@ -68,7 +68,7 @@ test('ninety days are kept, of which thirty are read as a whole, and what is not
   );
 });
 
-test('a day that can’t be trusted is told, left as it is, and costs only its own figures', (t) => {
+test('a corrupt day is reported and left unchanged, and only its own figures are lost', (t) => {
   const dir = folder(t);
   for (const [text, said] of [
     ['{"version":1,"date":', /corrupt.*move it away: the figures of that day are lost, all else goes on/],
@@ -92,7 +92,7 @@ test('a day that can’t be trusted is told, left as it is, and costs only its o
   }
 });
 
-test('where no folder can be made it is said', (t) => {
+test('reports a directory that cannot be created', (t) => {
   const dir = folder(t);
   writeFileSync(join(dir, 'days'), '');
   assert.throws(() => updateDay(dir, NOW, () => undefined), StateError);

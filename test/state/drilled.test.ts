@@ -7,7 +7,7 @@ import { recordDrillResult, readDrillResults } from '../../lib/state/drill-resul
 import { openState } from '../../lib/state/store.ts';
 import { scratchFolder } from '../scratch.ts';
 
-test('the last test is kept beside the last one that was passed', async (t) => {
+test('keeps both the last test restore and the last one that passed', async (t) => {
   const dir = scratchFolder('drilled');
   t.after(() => rmSync(dir, { recursive: true, force: true }));
   await openState(dir, { clock: systemClock }).update(() => undefined);

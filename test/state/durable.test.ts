@@ -36,7 +36,7 @@ function fileWith(text: string): DurableJson<z.infer<typeof Counter>> {
   });
 }
 
-/** Asserts that the file is refused with these words and left as it is. */
+/** Asserts that the file is refused with this message and left unchanged. */
 function refused(text: string, words: RegExp): void {
   const file = fileWith(text);
   assert.throws(() => file.read(), { name: 'StateError', exitCode: 1, message: words });
@@ -78,7 +78,7 @@ describe('writeDurable', () => {
 });
 
 describe('DurableJson', () => {
-  test('reads back what it wrote; no file is null', () => {
+  test('reads back what it wrote, and returns null for a missing file', () => {
     const file = new DurableJson(join(newDir(), 'c.json'), {
       schema: Counter,
       version: 1,
@@ -90,7 +90,7 @@ describe('DurableJson', () => {
     assert.deepEqual(file.read(), { version: 1, count: { now: 3 } });
   });
 
-  test('begins with its format, in whichever order the data come: a newer one is known by that', () => {
+  test('writes the format version first, so that a newer format can be recognized', () => {
     const path = join(newDir(), 'c.json');
     const file = (version: number) =>
       new DurableJson(path, { schema: Counter, version, what: 'file', advice: '' });
@@ -98,7 +98,7 @@ describe('DurableJson', () => {
     assert.throws(() => file(0).write({ version: 1, count: { now: 4 } }), /written by a newer ProxWarden/);
   });
 
-  test('refuses what is empty, torn or not of its format, says where, and leaves it', () => {
+  test('refuses an empty, truncated or invalid file with the position, and leaves it unchanged', () => {
     refused(
       '',
       /counter file .*counter\.json is corrupt \(it is empty\) — it was left as it is; move it away/,
@@ -112,7 +112,7 @@ describe('DurableJson', () => {
     refused('[]', /the top: /);
   });
 
-  test('refuses a newer and an older format by name, and never writes over a newer one', () => {
+  test('refuses a newer or older format, and never overwrites a newer one', () => {
     const newer = /was written by a newer ProxWarden \(format 2, this one knows 1\)/;
     refused('{"version":2,"anything":[]}', newer);
     refused('{"version":0,"count":{"now":3}}', /is of an older format \(0\) .* \(it reads 1\)/);
@@ -124,7 +124,7 @@ describe('DurableJson', () => {
     assert.equal(readFileSync(file.path, 'utf8'), '{\n "version": 12, "anything": []}');
   });
 
-  test('a file beyond the limit is refused before it takes the memory, and none is written', () => {
+  test('refuses to read or write a file above the size limit', () => {
     const file = fileWith('{"version":1,"count":{"now":5}}');
     truncateSync(file.path, 3 * 1024 ** 3);
     const before = process.resourceUsage().maxRSS;
@@ -150,7 +150,7 @@ describe('DurableJson', () => {
   });
 });
 
-test('a node that loses the others in the middle of a write says so, and leaves its work to them', () => {
+test('a node that loses quorum during a write reports that, and leaves its work to the others', () => {
   for (const code of ['EIO', 'EBUSY']) {
     const error = Object.assign(new Error(code), { code });
     const said = fileFailure('/etc/pve/proxwarden/state.json', 'write /etc/pve/proxwarden/state.json', error);
@@ -164,7 +164,7 @@ test('a node that loses the others in the middle of a write says so, and leaves 
 });
 
 describe('describeBadJson', () => {
-  test('finds the first character that can not be there', () => {
+  test('finds the first invalid character', () => {
     const cases: [string, RegExp][] = [
       ['[1 2]', /column 4/],
       ['[1,]', /column 4/],

@@ -1,7 +1,7 @@
 import type { OperationDraft } from '../../lib/state/operations.ts';
 import type { Owner } from '../../lib/state/lock/owner.ts';
 
-/** A process on another host. Nobody here can see whether it lives. */
+/** A process on another host. This host cannot see whether it is running. */
 export const elsewhere: Owner = { host: 'other-host.example', pid: 77, started: null };
 
 export function draftOperation(id: string, container: string, createdAt = 1_000): OperationDraft {

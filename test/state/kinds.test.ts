@@ -11,7 +11,7 @@ import { scratch } from './children.ts';
 
 const root = scratch();
 
-test('a virtual machine stays one when an earlier version has written the state', async () => {
+test('a virtual machine keeps its type after an earlier version has written the state', async () => {
   const store = openState(mkdtempSync(join(root, 'kinds-')), { clock: systemClock });
   const [file, kinds] = [join(store.dir, 'state.json'), join(store.dir, 'kinds.json')];
   const remember = (type: 'qemu' | undefined) =>
@@ -19,7 +19,7 @@ test('a virtual machine stays one when an earlier version has written the state'
       s.containers['home'] = { ...emptyGuestState(), current: { ...copyOf({ vmid: 201 }), type } };
     });
   await remember(undefined);
-  assert.ok(!existsSync(kinds), 'a fleet of containers has no such file');
+  assert.ok(!existsSync(kinds), 'an inventory with only containers needs no such file');
   await remember('qemu');
   const typeless = readFileSync(file, 'utf8').replaceAll(/^\s*"type": "qemu",?\n/gm, '');
   writeFileSync(file, typeless.replaceAll(/,(\s*\})/g, '$1'));
@@ -27,7 +27,7 @@ test('a virtual machine stays one when an earlier version has written the state'
   assert.equal(store.read().containers['home']?.current?.type, 'qemu');
   await store.update((s) => void (s.lastRunAt = 1));
   assert.match(readFileSync(file, 'utf8'), /qemu/);
-  // The cluster's newer answer counts.
+  // The cluster's newer response takes precedence.
   await remember(undefined);
   assert.equal(store.read().containers['home']?.current?.type, undefined);
 });

@@ -30,7 +30,7 @@ function newDir(): string {
   return mkdtempSync(join(root, 'state-'));
 }
 
-/** A state folder whose lock looks like this. */
+/** A state directory whose lock looks like this. */
 function lockedBy(ticket: Owner | string, number = 7): string {
   const dir = newDir();
   mkdirSync(join(dir, 'lock'));
@@ -55,7 +55,7 @@ function fastClock(): Clock & { slept: number } {
 const system = { clock: systemClock };
 
 describe('the lock', () => {
-  test('12 processes that ask for it at the same time lose no increment', async () => {
+  test('12 competing processes lose no increment', async () => {
     const dir = newDir();
     writeFileSync(join(dir, 'counter'), '0');
     await runTogether(worker, 12, ['count', dir, '25']);
@@ -64,7 +64,7 @@ describe('the lock', () => {
     assert.equal(highestTicket(join(dir, 'lock')), 300, 'one ticket each, none twice');
   });
 
-  test('killed at any moment, holders neither keep the lock nor lose what was written', async () => {
+  test('holders that are killed at any point neither keep the lock nor lose what they wrote', async () => {
     const dir = newDir();
     writeFileSync(join(dir, 'names'), '');
     const children = Array.from({ length: 5 }, (_, i) => startChild(worker, ['fill', dir, `child${i}`]));
@@ -82,7 +82,7 @@ describe('the lock', () => {
     assert.equal(await withLock(dir, { ...system, timeoutMs: 1_000 }, () => 'free'), 'free');
   });
 
-  test('is taken from a holder that was killed, at once, and not from one that lives or is suspended', async () => {
+  test('is taken at once from a killed holder, but not from a running or suspended one', async () => {
     const dir = newDir();
     const holder = startChild(worker, ['hold', dir]);
     await holder.printed;
@@ -119,7 +119,7 @@ describe('the lock', () => {
     );
     assert.equal(clock.slept, 10_000);
     assert.deepEqual(readdirSync(join(dir, 'lock')), ['000000007']);
-    // Held for long, so it no longer counts as something that passes by itself.
+    // After this long, the lock no longer counts as a temporary condition.
     const earlier = Date.now() / 1000 - 16 * 60;
     lutimesSync(ticketPath(join(dir, 'lock'), 7), earlier, earlier);
     await assert.rejects(
@@ -128,7 +128,7 @@ describe('the lock', () => {
     );
   });
 
-  test("a process that uses the dead owner's pid, or the same after a reboot, does not hold it", async (t) => {
+  test("is not held by a process that reuses the dead owner's pid, even after a reboot", async (t) => {
     const here = thisProcess();
     if (here.started === null) return t.skip('there is no /proc here');
     const [ticks, space, boot, machine] = here.started.split('@');
@@ -139,7 +139,7 @@ describe('the lock', () => {
     await assert.rejects(
       withLock(rebooted, { ...system, timeoutMs: 0 }, () => 1),
       /cannot be seen/,
-      'made since our boot: by a clone of this machine',
+      'created after this boot, so by a clone of this machine',
     );
     const earlier = Date.now() / 1000 - uptime() - 60;
     lutimesSync(ticketPath(join(rebooted, 'lock'), 7), earlier, earlier);
@@ -161,7 +161,7 @@ describe('the lock', () => {
     return undefined;
   });
 
-  test('a ticket that nobody can read blocks', async () => {
+  test('is blocked by an unreadable ticket', async () => {
     const dir = lockedBy('hands off');
     await assert.rejects(
       withLock(dir, { clock: fastClock() }, () => 1),
@@ -176,12 +176,12 @@ describe('the lock', () => {
     );
   });
 
-  test('a contender that slept through fifty owners withdraws its ticket', () => {
+  test('a contender that has missed fifty owners withdraws its ticket', () => {
     const dir = lockedBy(elsewhere, 60);
     const folder = join(dir, 'lock');
     assert.equal(createTicket(folder, 5, thisProcess()), false);
     assert.deepEqual(readdirSync(folder), ['000000060']);
-    assert.equal(createTicket(folder, 60, thisProcess()), false, 'nor does it get one that is there');
+    assert.equal(createTicket(folder, 60, thisProcess()), false, 'an existing ticket cannot be taken');
     assert.equal(readlinkSync(ticketPath(folder, 60)), JSON.stringify(elsewhere));
   });
 
@@ -201,7 +201,7 @@ describe('the lock', () => {
     assert.equal(await withLock(leftover, { ...system, timeoutMs: 0 }, () => 'free'), 'free');
   });
 
-  test('asking for it while holding it, or working on after it, is a bug', async () => {
+  test('treats nested locking and work after the release as bugs', async () => {
     const dir = newDir();
     await assert.rejects(
       withLock(dir, system, () => withLockSync(dir, system, () => 1)),

@@ -22,7 +22,7 @@ function newDir(): string {
   return mkdtempSync(join(root, 'operations-'));
 }
 
-/** A runner on a host of its own, with a clock that is set by hand. */
+/** A ProxWarden host with a manual clock. */
 function runner(dir: string, self: Owner, liveness: Liveness): OperationStore & { clock: { at: number } } {
   const clock = { at: 1_000_000, now: () => clock.at, sleep: () => Promise.resolve() };
   return { ...openOperations(dir, { clock, self, liveness: () => liveness }), clock };
@@ -33,7 +33,7 @@ const other: Owner = { host: 'b', pid: 2, started: null };
 const MINUTE = 60_000;
 
 describe('ids', () => {
-  test('say when, and sort by time', () => {
+  test('contain the time, and sort by it', () => {
     assert.equal(
       newOperationId(Date.UTC(2026, 10, 22, 20, 16, 47, 999), () => 'a1b2c3'),
       'op-20261122T201647-a1b2c3',
@@ -41,7 +41,7 @@ describe('ids', () => {
   });
 });
 
-test('what a run reads leaves out what ended more than a week ago; what runs or is broken is never past', () => {
+test('runs skip operations that ended over a week ago, but never running or corrupt ones', () => {
   const dir = newDir();
   const store = openOperations(dir, system);
   const names = ['ended', 'running', 'broken', 'new'].map((name, n) => {
@@ -58,7 +58,7 @@ test('what a run reads leaves out what ended more than a week ago; what runs or 
 });
 
 describe('create', () => {
-  test('writes a journal with our lease, and refuses a second one of the container', () => {
+  test('writes a journal with a lease, and refuses a second operation on the guest', () => {
     const dir = newDir();
     const store = openOperations(dir, system);
     const op = store.create(draftOperation(ID, 'dns'));
@@ -81,7 +81,7 @@ describe('create', () => {
     assert.equal(store.load(ID).container, 'dns');
   });
 
-  test('an interrupted one has to be resumed first', () => {
+  test('requires an interrupted operation to be resumed first', () => {
     const dir = newDir();
     runner(dir, here, 'alive').create(draftOperation(ID, 'dns'));
     assert.throws(() => runner(dir, other, 'dead').create(draftOperation(ID2, 'dns')), {
@@ -90,7 +90,7 @@ describe('create', () => {
     });
   });
 
-  test('a journal that cannot be read blocks its container, or all when it is not known whose it is', () => {
+  test('an unreadable journal blocks its guest, or all guests if its guest is unknown', () => {
     const dir = newDir();
     const store = openOperations(dir, system);
     store.create(draftOperation(ID, 'dns'));
@@ -155,7 +155,7 @@ describe('create', () => {
     ]);
   });
 
-  test('what tidies up in every run, and fails, does not push out what has been done', () => {
+  test('a cleanup that fails in every run does not displace completed operations', () => {
     const dir = newDir();
     const store = openOperations(dir, system);
     const done = store.create(draftOperation('op-20260101T000000-00000a', 'web'));
@@ -172,7 +172,7 @@ describe('create', () => {
 });
 
 describe('load', () => {
-  test('takes no path for an id', () => {
+  test('refuses a path as an id', () => {
     const store = openOperations(newDir(), system);
     for (const id of ['../state', 'op-20260101T000000-00000g', `${ID}/../x`, '', `${ID}.json`])
       assert.throws(() => store.load(id), { name: 'InputError', message: /is not an operation id/ });
@@ -184,7 +184,7 @@ describe('load', () => {
 });
 
 describe('leases', () => {
-  test('save renews the heartbeat, in the journal and in hand', () => {
+  test('save renews the heartbeat, in the journal and in memory', () => {
     const a = runner(newDir(), here, 'alive');
     const op = a.create(draftOperation(ID, 'dns'));
     a.clock.at += MINUTE;
@@ -194,14 +194,14 @@ describe('leases', () => {
     assert.deepEqual(a.load(ID), op);
   });
 
-  test('nobody takes over from a living owner, however old its heartbeat', () => {
+  test('a running owner keeps its lease, however old its heartbeat', () => {
     const dir = newDir();
     const op = runner(dir, here, 'alive').create(draftOperation(ID, 'dns'));
     const b = runner(dir, other, 'alive');
     b.clock.at += 100 * 60 * MINUTE;
     const tickets = readdirSync(join(dir, 'lock'));
     assert.equal(b.claim(structuredClone(op)), false);
-    assert.deepEqual(readdirSync(join(dir, 'lock')), tickets, 'whoever waits for it leaves the lock to it');
+    assert.deepEqual(readdirSync(join(dir, 'lock')), tickets, 'a waiting run must not take the lock');
     assert.equal(b.load(ID).lease.host, 'a');
   });
 
@@ -219,7 +219,7 @@ describe('leases', () => {
     assert.equal(a.claim(op), false, 'the new owner is fresh');
   });
 
-  test('what the dead owner did last is seen by the one that takes over; the dead one wakes up and writes nothing', () => {
+  test('a new owner sees the last write of the old one, which can no longer write', () => {
     const dir = newDir();
     const a = runner(dir, here, 'alive');
     const b = runner(dir, other, 'dead');
@@ -267,17 +267,17 @@ describe('leases', () => {
     assert.equal(a.claim(op), false);
   });
 
-  test("of ten that find a killed process's operation, one gets it", async () => {
+  test("exactly one of ten processes takes over a killed process's operation", async () => {
     const dir = newDir();
     const child = startChild(worker, ['operate', dir, ID]);
     await child.printed;
     const store = openOperations(dir, system);
     const op = store.load(ID);
     assert.equal(op.lease.pid, child.process.pid);
-    assert.equal(store.claim(op), false, 'it lives');
+    assert.equal(store.claim(op), false, 'the owner is running');
     await killChild(child);
     const stores = Array.from({ length: 10 }, (_, i) =>
-      // Each one is a living process, except for the one that was killed.
+      // All these processes are running, except for the one that was killed.
       openOperations(dir, {
         ...system,
         self: { ...thisProcess(), pid: process.pid, started: `${i}` },
@@ -289,11 +289,11 @@ describe('leases', () => {
     const again = startChild(worker, ['operate', dir, ID]);
     await again.printed;
     await killChild(again);
-    assert.equal(store.claim(op), true, 'seen dead without being told');
+    assert.equal(store.claim(op), true, 'the dead owner must be detected');
     assert.equal(store.load(ID).lease.pid, process.pid);
   });
 
-  test('an owner on another host is not seen', () => {
+  test('the liveness of an owner on another host is unknown', () => {
     const dir = newDir();
     const store = openOperations(dir, system);
     openOperations(dir, { ...system, self: elsewhere }).create(draftOperation(ID, 'dns'));

@@ -15,7 +15,7 @@ before(async () => {
 const heard = (owner: Owner): Lease => ({ ...owner, heartbeatAt: Date.now() });
 
 describe('isAlive', () => {
-  test('another boot of this machine is over, unless it has been heard of since ours: then it is a clone of it', (t) => {
+  test('an owner from another boot is dead, unless a heartbeat after this boot shows that it is a clone', (t) => {
     const here = thisProcess();
     if (here.started === null) return t.skip('there is no /proc here');
     const [ticks, space, , machine] = here.started.split('@');
@@ -27,12 +27,12 @@ describe('isAlive', () => {
     return undefined;
   });
 
-  test('this process is; one that never was, is not', () => {
+  test('this process is alive, and a nonexistent one is not', () => {
     assert.equal(livenessOf(heard(thisProcess())), 'alive');
     assert.equal(livenessOf(heard({ ...thisProcess(), pid: 4_194_305 })), 'dead');
   });
 
-  test('a child is until it is killed', async () => {
+  test('a child is alive until it is killed', async () => {
     const child = startChild(worker, ['whoami']);
     await child.printed;
     const owner = Lease.omit({ heartbeatAt: true }).parse(JSON.parse(child.stdout()));
@@ -45,12 +45,12 @@ describe('isAlive', () => {
     assert.equal(livenessOf(heard(owner)), 'dead');
   });
 
-  test('without a start time it goes by the pid', () => {
+  test('uses only the pid if there is no start time', () => {
     assert.equal(livenessOf(heard({ ...thisProcess(), started: null })), 'alive');
     assert.equal(livenessOf(heard({ ...thisProcess(), pid: 4_194_305, started: null })), 'dead');
   });
 
-  test('what is elsewhere, or no pid at all, is unknown', () => {
+  test('is unknown for another host or an invalid pid', () => {
     assert.equal(livenessOf(heard({ ...thisProcess(), host: 'elsewhere' })), 'unknown');
     assert.equal(livenessOf(heard({ ...thisProcess(), pid: 0 })), 'unknown');
     assert.equal(livenessOf(heard({ ...thisProcess(), pid: -1 })), 'unknown');

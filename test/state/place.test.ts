@@ -20,7 +20,7 @@ const MOUNTS = String.raw`22 1 8:1 / / rw,relatime shared:1 - ext4 /dev/sda1 rw,
 46 22 0:49 / /etc/pve rw,nosuid,nodev,relatime shared:9 - fuse /dev/fuse rw,user_id=0,group_id=0
 `;
 
-test('the mount of a path is the innermost, and of two at one place the later', () => {
+test('the mount of a path is the innermost one, and the later of two on the same mount point', () => {
   const types = (path: string): string | undefined => mountOf(path, MOUNTS)?.type;
   assert.equal(types('/var/lib/x'), 'ext4');
   assert.equal(types('/mnt/nas'), 'nfs4');
@@ -42,7 +42,7 @@ const kinds: Readonly<Record<FileSystemSupport['kind'], readonly string[]>> = {
   cluster: [],
 };
 
-describe('what a file system is good for', () => {
+describe('file system classification', () => {
   for (const [kind, types] of Object.entries(kinds))
     for (const type of types)
       test(`${type}: ${kind}`, () => {
@@ -51,16 +51,16 @@ describe('what a file system is good for', () => {
         if (found.kind === 'refused') assert.ok(found.why.length > 20);
       });
 
-  test('an NFS that does not look whether a file has changed is refused', () => {
+  test('refuses an NFS mount that does not revalidate cached files', () => {
     assert.equal(fileSystemSupportOf({ point: '/', type: 'nfs4', options: ['rw', 'nocto'] }).kind, 'refused');
   });
 
-  test('where it is not known, nothing is refused', () => {
+  test('accepts a file system of unknown type', () => {
     assert.equal(fileSystemSupportOf(null).kind, 'unknown');
   });
 });
 
-test('a place is known by what its links lead to, also before it is there', () => {
+test('resolves symbolic links in a path, even if the path does not exist yet', () => {
   const dir = mkdtempSync(join(root, 'place-'));
   mkdirSync(join(dir, 'real'));
   symlinkSync(join(dir, 'real'), join(dir, 'link'));

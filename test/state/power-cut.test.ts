@@ -1,6 +1,6 @@
 /**
- * Cuts the power at every instant between two system calls of all writes of the state. Everything that was promised to be on
- * the disk is there, a file that was being written is the old or the new one, and the next run can go on.
+ * Cuts the power between every two system calls of all state writes. All synced data must survive, a file that was
+ * being written must be the old or the new version, and the next run must be able to continue.
  */
 import assert from 'node:assert/strict';
 import { appendFileSync, existsSync, mkdirSync, rmSync } from 'node:fs';
@@ -46,14 +46,14 @@ async function assertFound(dir: string, promised: Promised): Promise<void> {
   let seen: number | null = null;
   if (existsSync(join(dir, 'observation.json'))) seen = readObservation(dir, { now: 0, maxAgeMs: 1e9 }).at;
   assert.ok(promised.observation.includes(seen), `observation: ${seen}`);
-  // The next run goes on with all of this.
+  // The next run must be able to continue from here.
   await state.update((s) => void (s.lastRunAt = 77));
   for (const op of operations) if (op.status === 'running') assert.ok(store.claim(op));
   appendEvents(dir, [{ at: 77, kind: 'x', container: null, text: 'x' }]);
   assert.equal(readEvents(dir).events.at(-1)?.at, 77);
 }
 
-test('a power cut at any instant loses nothing that was on the disk, and keeps nobody from going on', async (t) => {
+test('a power cut at any point loses no synced data, and does not block the next run', async (t) => {
   const root = scratchFolder('power');
   t.after(() => rmSync(root, { recursive: true, force: true }));
   const dir = join(root, 'home', 'state');
@@ -119,7 +119,7 @@ async function live(dir: string, promised: Promised): Promise<void> {
   }
 }
 
-test('events that are put aside survive a power cut', (t: TestContext) => {
+test('rotated events survive a power cut', (t: TestContext) => {
   const root = scratchFolder('power');
   t.after(() => rmSync(root, { recursive: true, force: true }));
   const dir = join(root, 'state');

@@ -1,7 +1,7 @@
 /**
- * Models the state of a folder after a power cut. It follows the calls that change the folder, and knows what has been
- * promised: the content of a file after its fsync, the names in a folder after the folder's, and nothing else. At any instant
- * it can write the folder as the disk might have it then. It patches node:fs, as the scenarios' runner does.
+ * Models the state of a directory after a power cut. It follows the calls that change the directory, and knows what has been
+ * promised: the content of a file after its fsync, the names in a directory after the directory's, and nothing else. At any instant
+ * it can write the directory as the disk might have it then. It patches node:fs, as the scenarios' runner does.
  */
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';

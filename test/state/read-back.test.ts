@@ -76,10 +76,10 @@ test('no key of a journal, the state, an event or a plan is renamed or dropped',
     .trimEnd()
     .split('\n')
     .filter((key) => !now.has(key));
-  assert.deepEqual(gone, [], 'users have files with them');
+  assert.deepEqual(gone, [], 'existing files contain these keys');
 });
 
-test('what no scenario shows is where the list says', () => {
+test('texts that no scenario shows are in the files that the list names', () => {
   for (const [pattern, by] of readList()) {
     const isFile = by.endsWith('.ts');
     assert.ok(existsSync(isFile ? by : join('test', 'scenarios', by)), `${pattern}: there is no ${by}`);
@@ -96,7 +96,7 @@ const OP = 'op-20261122T120000-554fd3';
 const PLACE = { container: 'web', cluster: 'home', node: 'pve2' } as const;
 const VOLID = 'nas:backup/vzdump-lxc-101-2026_11_22-08_00_00.tar.zst';
 
-test('marks in a cluster are written and read as ever', () => {
+test('markers in a cluster keep their format', () => {
   const copy = { ...PLACE, vmid: 1000101, epoch: 1, supersedes: 'pve1/101@0', operation: OP, source: VOLID };
   const lineage = {
     ...copy,
@@ -161,7 +161,7 @@ test('marks in a cluster are written and read as ever', () => {
   assert.ok(guardComment(OP).startsWith(`ProxWarden guard, ${OP}`));
 });
 
-test('names in a cluster are what they were', () => {
+test('names in a cluster are unchanged', () => {
   assert.deepEqual(
     [PROXWARDEN_TAG, RETIRED_TAG, STANDBY_TAG, DRILL_TAG, DRILL_POOL, RETIRED_CONFIG_DIRECTORY],
     [

@@ -1,4 +1,4 @@
-/** Tests the state folder on disks that really fail: full, out of inodes, read-only, another user's. */
+/** Tests the state directory on disks that really fail: full, out of inodes, read-only, or owned by another user. */
 import assert from 'node:assert/strict';
 import {
   chmodSync,
@@ -50,7 +50,7 @@ function removeBallast(dir: string): void {
   for (const name of readdirSync(dir)) if (name.startsWith('ballast')) rmSync(join(dir, name));
 }
 
-/** Asserts that every read works and every write is refused with these words. Returns how many were refused. */
+/** Asserts that every read works and every write is refused with this message. Returns how many were refused. */
 function assertRefused(came: Record<string, string>, words: RegExp): number {
   const reads = Object.entries(came).filter(([what]) => what.startsWith('read'));
   const writes = Object.entries(came).filter(([what]) => !what.startsWith('read'));
@@ -70,7 +70,7 @@ describe('a disk', () => {
     ['data', 'size=96k'],
     ['files', 'size=1m,nr_inodes=24'],
   ] as const)
-    test(`that is full (no room for ${how}): says so, loses nothing, goes on when there is room`, async (t) => {
+    test(`that has no space for ${how} is reported, loses nothing, and works again when space is free`, async (t) => {
       const disk = mountTmpfs(t, options);
       if ('why' in disk) return t.skip(disk.why);
       await fillState(disk.dir);
@@ -86,7 +86,7 @@ describe('a disk', () => {
       return undefined;
     });
 
-  test('that is read-only: can be read, a write says why not', async (t) => {
+  test('that is read-only can be read, and a write reports the cause', async (t) => {
     const disk = mountTmpfs(t, 'size=1m');
     if ('why' in disk) return t.skip(disk.why);
     await fillState(disk.dir);
@@ -102,7 +102,7 @@ describe('a disk', () => {
     return undefined;
   });
 
-  test("that is another user's: permission denied, in words, for the folder and for each file in it", async (t) => {
+  test('that belongs to another user reports permission denied for the directory and each file', async (t) => {
     if (process.getuid?.() !== 0) return t.skip('only root can run a child as another user');
     const worker = await bundleWorker(root);
     chmodSync(root, 0o755);
@@ -121,7 +121,7 @@ describe('a disk', () => {
     chmodSync(dir, 0o755);
     faults += Object.values(await asNobody(dir)).filter((said) => denied.test(said)).length;
     assert.deepEqual(contents(dir), before);
-    // Somebody has run ProxWarden as root once: the folder belongs to the runner, but the files in it don't.
+    // ProxWarden was once run as root: the directory belongs to the service user, but the files in it do not.
     chownSync(dir, NOBODY.uid, NOBODY.gid);
     const mixed = await asNobody(dir);
     for (const [what, said] of Object.entries(mixed)) assert.match(said, /^done$|permission denied/, what);

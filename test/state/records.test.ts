@@ -66,7 +66,7 @@ describe('plans', () => {
     decisions: [],
   };
 
-  test('hold until they expire', () => {
+  test('are valid until they expire', () => {
     const dir = newDir();
     assert.throws(() => loadPlan(dir, plan.id, 0), {
       name: 'BlockedError',
@@ -87,7 +87,7 @@ describe('plans', () => {
     assert.equal(loadPlan(dir, plan.id, 40 * MINUTE).at, 20 * MINUTE);
   });
 
-  test('an id is no path', () => {
+  test('refuse a path as an id', () => {
     const dir = newDir();
     savePlan(dir, plan, 0);
     for (const id of [
@@ -107,7 +107,7 @@ describe('plans', () => {
     assert.throws(() => savePlan(dir, { ...plan, id: '../../x' }, 0), /^Error: bug/);
   });
 
-  test('of another id, or corrupt, are refused', () => {
+  test('are refused if they are corrupt or have another id', () => {
     const dir = newDir();
     savePlan(dir, plan, 0);
     writeFileSync(join(dir, 'plans', 'other1.json'), JSON.stringify(plan));
@@ -122,7 +122,7 @@ describe('plans', () => {
     });
   });
 
-  test('old ones are deleted, what can not be read is not', () => {
+  test('are deleted when old, unless they are unreadable', () => {
     const dir = newDir();
     const day = 24 * 60 * MINUTE;
     savePlan(dir, { ...plan, id: 'old1' }, 0);
@@ -158,7 +158,7 @@ describe('events', () => {
     assert.equal(statSync(join(dir, 'events.ndjson')).mode & 0o777, 0o600);
   });
 
-  test('a line that a crash has cut costs that line only', () => {
+  test('lose only the line that a crash has truncated', () => {
     const dir = newDir();
     const path = join(dir, 'events.ndjson');
     appendEvents(dir, [event(1), event(2)]);
@@ -171,7 +171,7 @@ describe('events', () => {
     assert.equal(readEvents(dir).skipped, 3);
   });
 
-  test('are put aside at 5 MiB; two old files are kept', () => {
+  test('are rotated at 5 MiB, and two old files are kept', () => {
     const dir = newDir();
     const path = join(dir, 'events.ndjson');
     const full = (): void => appendFileSync(path, `${' '.repeat(EVENTS_MAX_BYTES)}\n`);

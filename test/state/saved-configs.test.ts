@@ -8,7 +8,7 @@ import { stateLocation } from '../../lib/state/directory/location.ts';
 import { removeConfigs, saveConfig, savedConfig, savedDigest } from '../../lib/state/saved-configs.ts';
 import { scratchFolder } from '../scratch.ts';
 
-test('a saved config reads back with onboot=0, and without what must not return', () => {
+test('a saved config reads back with onboot=0, and without the keys that must not be restored', () => {
   const kept = {
     description: 'Größe: 100 %\n\nsecond line',
     env: 'A=1\0B=two words',

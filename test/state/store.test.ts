@@ -28,7 +28,7 @@ function newDir(): string {
 }
 
 describe('openState', () => {
-  test('makes the folder for this user only; nothing in it is the empty state', () => {
+  test('creates the directory for this user only, and reads an empty one as the empty state', () => {
     const dir = newDir();
     const store = openState(join(dir, 'deep'), deps);
     assert.equal(statSync(store.dir).mode & 0o777, 0o700);
@@ -36,7 +36,7 @@ describe('openState', () => {
     assert.deepEqual(readdirSync(store.dir), [], 'reading writes nothing');
   });
 
-  test('refuses a folder that others can write into, a link and a file', () => {
+  test('refuses a directory that others can write, a link and a file', () => {
     const dir = newDir();
     mkdirSync(dir);
     for (const mode of [0o770, 0o707, 0o777]) {
@@ -93,7 +93,7 @@ describe('update', () => {
     assert.deepEqual(readdirSync(dir), ['lock', 'state.json']);
   });
 
-  test('a corrupt or newer state file stops reading and updating, and stays as it is', async () => {
+  test('refuses to read or update a corrupt or newer state file, and leaves it unchanged', async () => {
     const store = openState(newDir(), deps);
     await store.update((state) => {
       state.lastRunAt = 1;
@@ -117,7 +117,7 @@ describe('update', () => {
   });
 });
 
-test('readers share one object until the file has other bytes', async () => {
+test('readers share one object until the file changes', async () => {
   const dir = newDir();
   const ours = openState(dir, deps);
   const theirs = openState(dir, deps);

@@ -1,6 +1,6 @@
 /**
- * Tests state folders that other versions, a power cut or a person's mistake have left: files of earlier versions are read,
- * those of later ones and broken ones are refused in words that name the file, and nothing overwrites them.
+ * Tests state directories left by other versions, a power cut or an operator's mistake. Files of earlier versions are
+ * read. Newer and corrupt files are refused with a message that names the file, and are never overwritten.
  */
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -35,7 +35,7 @@ const MINUTES = 600_000;
 
 const Old = z.object({ version: z.number() });
 
-/** A copy of a stored folder that a test may write to. */
+/** A copy of a stored directory that a test may write to. */
 function copyOf(kept: string): string {
   const dir = join(mkdtempSync(join(root, 'versions-')), 'state');
   cpSync(kept, dir, { recursive: true, mode: 0 });
@@ -66,9 +66,9 @@ function assertHolds(read: unknown, written: unknown, at = ''): void {
     if (!DROPPED.has(key)) assertHolds(members[key], value, `${at}.${key}`);
 }
 
-describe('a state folder of an earlier version', () => {
+describe('a state directory of an earlier version', () => {
   for (const { name } of folders)
-    test(`${name} is read, and gone on with`, async () => {
+    test(`${name} can be read and updated`, async () => {
       const dir = copyOf(join(VERSIONS, name));
       const state = openState(dir, deps);
       assertHolds(state.read(), jsonOf(join(dir, 'state.json')));
@@ -99,7 +99,7 @@ describe('a state folder of an earlier version', () => {
     });
 });
 
-/** The observation is only good for minutes, so one of an older format is refused in words, and the next run makes a new one. */
+/** An observation is only valid for minutes, so one in an older format is refused, and the next run creates a new one. */
 async function assertObservation(dir: string): Promise<void> {
   const path = join(dir, 'observation.json');
   const read = (): Observation => readObservation(dir, { now: clock.now(), maxAgeMs: MINUTES });
@@ -113,12 +113,12 @@ async function assertObservation(dir: string): Promise<void> {
 
 interface Kind {
   readonly what: string;
-  /** The file in a copy of the stored folder. */
+  /** The file in a copy of the stored directory. */
   readonly file: (dir: string) => string;
   readonly read: (dir: string) => unknown;
   /** Writes the content that was read before it was broken. */
   readonly write: (dir: string, good: string) => unknown;
-  /** The file is made anew, whatever its content was. */
+  /** The file is recreated, whatever its content was. */
   readonly replaced?: boolean;
 }
 
@@ -165,10 +165,10 @@ async function refusal(work: () => unknown, path: string): Promise<StateError> {
   return assert.fail(`${path} was not refused`);
 }
 
-describe('refused in words, and left as it is:', () => {
+describe('refuses and leaves unchanged', () => {
   let refused = 0;
   for (const { what, file, read, write, replaced = false } of kinds)
-    test(`a broken or foreign ${what}`, async () => {
+    test(`a corrupt or unrelated ${what}`, async () => {
       const dir = copyOf(newest);
       const path = file(dir);
       const good = readFileSync(path);
@@ -194,19 +194,19 @@ describe('refused in words, and left as it is:', () => {
       for (const [content, words] of wrong) {
         writeFileSync(path, content);
         assert.match((await refusal(() => read(dir), path)).message, words);
-        assert.deepEqual(readFileSync(path), Buffer.from(content), 'it is as it was');
+        assert.deepEqual(readFileSync(path), Buffer.from(content), 'the file must be unchanged');
         refused += 1;
       }
       for (const [content, words, foreign] of wrong.slice(-24)) {
         if (replaced && foreign !== true) continue;
         writeFileSync(path, content);
         assert.match((await refusal(() => write(dir, newest), path)).message, words);
-        assert.deepEqual(readFileSync(path), Buffer.from(content), 'it is as it was');
+        assert.deepEqual(readFileSync(path), Buffer.from(content), 'the file must be unchanged');
         refused += 1;
       }
     });
 
-  test('events: what is broken costs its own line, what is newer is passed over, and nothing is rewritten', (t) => {
+  test('corrupt or newer events, without losing the other lines', (t) => {
     const dir = copyOf(newest);
     const path = join(dir, 'events.ndjson');
     const good = readFileSync(path);
@@ -219,7 +219,7 @@ describe('refused in words, and left as it is:', () => {
       const { events } = readEvents(dir);
       assert.deepEqual(events.slice(0, whole), all.slice(0, whole));
       assert.equal(events.at(-1)?.at, 1);
-      assert.deepEqual(readFileSync(path).subarray(0, at), left, 'what was there stays');
+      assert.deepEqual(readFileSync(path).subarray(0, at), left, 'the existing content must be kept');
       refused += 1;
     }
     writeFileSync(path, `${good.toString()}{"version":2,"at":1,"kind":"x","container":null,"text":"x"}\n`);
@@ -228,8 +228,8 @@ describe('refused in words, and left as it is:', () => {
   });
 });
 
-describe('what has vanished', () => {
-  test('a state file that is gone although runs have used the folder: paused until somebody has looked', async () => {
+describe('a missing state', () => {
+  test('pauses failover if earlier runs have used the directory', async () => {
     const dir = copyOf(newest);
     rmSync(join(dir, 'state.json'));
     const { paused, containers } = openState(dir, deps).read();
@@ -241,7 +241,7 @@ describe('what has vanished', () => {
     assert.equal(openState(dir, deps).read().paused?.by, 'ProxWarden');
   });
 
-  test('a state file or its folder that vanishes while a run uses it: nothing is written in its place', async () => {
+  test('is not recreated if it disappears during a run', async () => {
     const dir = copyOf(newest);
     const store = openState(dir, deps);
     store.read();
@@ -262,6 +262,6 @@ describe('what has vanished', () => {
       () => appendEvents(dir, [{ at: 1, kind: 'x', container: null, text: 'x' }]),
     ])
       assert.match((await refusal(write, dir)).message, gone);
-    assert.ok(!existsSync(dir), 'it does not come back empty');
+    assert.ok(!existsSync(dir), 'the directory must not be recreated');
   });
 });

@@ -17,7 +17,7 @@ const [mode = '', dir = '', third = ''] = process.argv.slice(2);
 const randomHex = (bytes: number): string => randomBytes(bytes).toString('hex');
 const options = { clock: systemClock, timeoutMs: 60_000 };
 
-/** Waits for the other processes, so that they really meet. */
+/** Waits for the other processes, so that they really compete. */
 function waitForTheOthers(go: string): void {
   writeFileSync(1, 'ready\n');
   while (!existsSync(go)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50);
