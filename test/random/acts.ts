@@ -1,6 +1,6 @@
 /**
- * Random events, as sentences of scenarios (harness/steps.ts), so that a run that goes wrong can be told as a scenario. Actions
- * that no sensible person would take (start an original after its failover, or say that a running node is off) are left out
+ * Random events, as sentences of scenarios (harness/steps.ts), so that a failing run can be saved as a scenario. Actions
+ * that no careful operator would take (start an original after its failover, or confirm that a running node is off) are left out
  * when their time comes (play.ts).
  */
 import * as fc from 'fast-check';
@@ -135,7 +135,7 @@ function trouble(): fc.Arbitrary<string> {
 }
 
 /**
- * The node of a container dies while all is well, and stays dead until the container has failed over. Something may go wrong
+ * The node of a healthy guest fails, and stays down until the guest has failed over. Something may go wrong
  * during the failover.
  */
 const death = fc
@@ -219,7 +219,7 @@ export function fitted(step: string, { nodes, containers }: RandomWorld): string
     );
 }
 
-/** Whether a step is a command of ProxWarden. All others are faults or people. */
+/** Whether a step is a command of ProxWarden. All others are faults or operator actions. */
 export function isCommand(step: string): boolean {
   return /^(cron|run|word|rehearse)\b/.test(step);
 }

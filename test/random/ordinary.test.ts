@@ -1,6 +1,6 @@
 /**
- * Counts false failovers: the same ordinary troubles (ordinary.ts) with one run a minute and with looks every ten seconds. None
- * of them is a reason to move anything. Without the grace times, some would lead to a failover, so the troubles are real ones.
+ * Counts false failovers: the same ordinary troubles (ordinary.ts) with one run a minute and with polls every ten seconds. None
+ * of them is a reason to move anything. Without the grace periods, some would lead to a failover, so the troubles are real ones.
  * `ORDINARY_RUNS=100 npm test -- ordinary` plays that many new stories of eight troubles at each pace.
  */
 import assert from 'node:assert/strict';
@@ -16,15 +16,18 @@ const QUICK = '--for 55s --every 10s';
 const PACES = {
   minute: { defaults: 'interval: 60s', flags: '' },
   quick: { defaults: 'interval: 10s', flags: QUICK },
-  'quick without graces': { defaults: 'interval: 10s\n  serviceGrace: 0s\n  nodeGrace: 0s', flags: QUICK },
+  'quick without grace periods': {
+    defaults: 'interval: 10s\n  serviceGrace: 0s\n  nodeGrace: 0s',
+    flags: QUICK,
+  },
 } as const satisfies Record<string, Pace>;
 
-/** Nights after which the container stays down, and the reported reason (test/README.md explains them). */
+/** Nights after which the container stays down, and the reported reason. */
 const MISSED: Readonly<Record<string, RegExp>> = {
-  'a typo in the very container': /inventory/,
+  'a typo in the entry of the affected guest': /inventory/,
 };
 
-const Task = z.object({ pace: z.enum(['minute', 'quick', 'quick without graces']), seed: z.number() });
+const Task = z.object({ pace: z.enum(['minute', 'quick', 'quick without grace periods']), seed: z.number() });
 const Found = z.array(z.string());
 const runs = Number(process.env['ORDINARY_RUNS'] ?? '0');
 
@@ -47,19 +50,19 @@ function tell(): void {
     const told = await Promise.all(of.map((seed) => workers.run(JSON.stringify({ pace, seed }))));
     return told.flatMap((text) => Found.parse(JSON.parse(text)));
   };
-  test('ordinary troubles fail nothing over, at either pace', async (t) => {
+  test('ordinary disturbances cause no failover at either poll interval', async (t) => {
     const [minute, quick] = [await failovers('minute', seeds), await failovers('quick', seeds)];
     count(
       t,
-      `false failovers: ${minute.length} with a run a minute, ${quick.length} with looks every ten seconds, in ${seeds.length * 8} ordinary troubles each`,
+      `false failovers: ${minute.length} with a run a minute, ${quick.length} with polls every ten seconds, in ${seeds.length * 8} ordinary troubles each`,
     );
     assert.deepEqual([...minute, ...quick], []);
   });
-  test('without the graces there would be some', async () => {
-    assert.notEqual((await failovers('quick without graces', [1])).length, 0);
+  test('the same disturbances cause failovers without the grace periods', async () => {
+    assert.notEqual((await failovers('quick without grace periods', [1])).length, 0);
   });
   for (const [night, steps] of Object.entries(NIGHTS))
-    test(`a node dies: ${night}`, async () => {
+    test(`a node failure is handled despite ${night}`, async () => {
       const told = await playDeath(steps, PACES.minute);
       const missed = MISSED[night];
       if (missed === undefined) assert.equal(told, 'runs');

@@ -1,7 +1,7 @@
 /**
  * Events of ordinary weeks in a small cluster that are no reason for a failover: services restart and flap, containers reboot,
  * a switch or a spanning tree cuts a node off, packets are lost, the runner is busy or cut off itself, backups stop their
- * containers. No container has a standby, which would wait only 20 seconds for a silent node. The events are sentences of
+ * containers. No container has a standby, which would wait only 20 seconds for a node that does not respond. The events are sentences of
  * scenarios (harness/steps.ts).
  */
 import * as fc from 'fast-check';
@@ -81,7 +81,7 @@ const TROUBLES: Readonly<Record<string, fc.Arbitrary<string[]>>> = {
   'a switch or a spanning tree cuts a node off': fc
     .tuple(begins, seconds(2, 50), node)
     .map(([at, lasts, n]) => spell(at, lasts, `cut ${n}`, `mend ${n}`)),
-  'a person reboots a node': node.map((n) => [`reboot ${n}`]),
+  'an operator reboots a node': node.map((n) => [`reboot ${n}`]),
   'the runner is cut off': fc
     .tuple(begins, seconds(2, 240))
     .map(([at, lasts]) => spell(at, lasts, 'runner cut', 'runner mended')),
@@ -113,7 +113,7 @@ const TROUBLES: Readonly<Record<string, fc.Arbitrary<string[]>>> = {
   ]),
 };
 
-/** Somebody makes a typo in the inventory, which stays there until the minutes of another trouble are over. */
+/** An operator makes a typo in the inventory, which stays there until the minutes of another trouble are over. */
 const typo = fc
   .tuple(container, fc.oneof(...Object.values(TROUBLES)))
   .map(([{ name }, steps]) => [`typo in ${name}`, ...steps]);
@@ -167,17 +167,17 @@ export async function playOrdinary(troubles: readonly string[][], pace: Pace): P
   }
 }
 
-/** Nights on which a node dies: the events that are already going on, in sentences. `typo in NAME`: a typo in the inventory. */
+/** Nights on which a node fails, with the steps for the conditions at that time. `typo in NAME`: a typo in the inventory. */
 export const NIGHTS: Readonly<Record<string, readonly string[]>> = {
   'a NAS that keeps one backup': [],
   'a NAS that needs 20 s for a list': ['500 times /GET .*storage.nas.content/ waits 20s'],
-  'a runner whose clock is three days behind': ['clock -72h'],
-  'a runner whose clock is three days ahead': ['clock +72h'],
-  'a typo in another container of the inventory': ['typo in mail'],
-  'a typo in the very container': ['typo in db'],
+  'a host clock that is three days behind': ['clock -72h'],
+  'a host clock that is three days ahead': ['clock +72h'],
+  'a typo in the entry of another guest': ['typo in mail'],
+  'a typo in the entry of the affected guest': ['typo in db'],
 };
 
-/** On such a night the node of `db` dies. Returns `runs` if `db` runs again after a quarter of an hour, otherwise the end of the log. */
+/** On such a night the node of `db` fails. Returns `runs` if `db` runs again after a quarter of an hour, otherwise the end of the log. */
 export async function playDeath(night: readonly string[], { defaults, flags }: Pace): Promise<string> {
   const inventory = inventoryOf(defaults);
   const stage = stageOf(inventory, { pruneBackups: 'keep-last=1' });

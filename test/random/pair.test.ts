@@ -8,7 +8,7 @@ import { tellStories } from './stories.ts';
 
 tellStories({
   file: import.meta.url,
-  title: 'in a pair, no rule is broken and no guest is lost',
+  title: 'in a pair, no invariant is violated and no guest is lost',
   worlds: pairWorld,
   steps: randomSteps.map((steps) =>
     steps

@@ -23,7 +23,7 @@ export interface Told {
   garbled: number;
 }
 
-/** Plays a story. Rejects with the first broken rule and the end of the log. */
+/** Plays a story. Rejects with the first violated invariant and the end of the log. */
 export async function playRandom(world: RandomWorld, steps: readonly string[]): Promise<Told> {
   const stage = new Stage(world.world, { inventory: world.inventory });
   const truth = new Truth(stage, world);
@@ -111,6 +111,6 @@ function theEnd(world: RandomWorld, stage: Stage, truth: Truth): void {
   assert.deepEqual(
     cut.map((op) => `${op.id} of ${op.container}`),
     [],
-    '6: operations that nobody goes on with',
+    '6: operations that no run resumes',
   );
 }

@@ -8,7 +8,7 @@ import { tellStories } from './stories.ts';
 
 tellStories({
   file: import.meta.url,
-  title: 'on two stand-alone nodes, no rule is broken and no guest is lost',
+  title: 'on two stand-alone nodes, no invariant is violated and no guest is lost',
   worlds: standaloneWorld,
   // Proxmox VE migrates only within a cluster.
   steps: randomSteps.map((steps) => steps.filter((step) => !step.includes('migration of'))),

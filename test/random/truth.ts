@@ -1,4 +1,4 @@
-/** Checks the rules against the lab's true state and the journals, beyond the checks of every scenario (harness/rules.ts). */
+/** Checks the invariants against the lab's true state and the journals, beyond the checks of every scenario (harness/rules.ts). */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDrillVmid } from '../../lib/model/copies/drill.ts';
@@ -7,7 +7,7 @@ import type { Stage } from '../scenarios/harness/stage.ts';
 import type { RandomWorld } from './worlds.ts';
 import { archiveOf } from '../../lib/model/cluster/volid.ts';
 
-/** A copy that answers, from when until when. */
+/** A period in which a copy responds. */
 interface Up {
   readonly place: string;
   readonly from: number;
@@ -33,7 +33,7 @@ export class Truth {
     this.#look();
   }
 
-  /** Checks the rules after a step; `seen`: the journals before it. */
+  /** Checks the invariants after a step; `seen`: the journals before it. */
   after(step: string, seen: ReadonlyMap<string, Operation>, canariesLost: boolean): void {
     const now = this.journals();
     const begun = [...now.values()].filter((op) => !seen.has(op.id));
@@ -52,7 +52,7 @@ export class Truth {
     for (const op of now.values()) this.#success(op);
   }
 
-  /** Whether fewer than half of the canaries answer this runner. */
+  /** Whether fewer than half of the canaries respond to this runner. */
   canariesLost(): boolean {
     const { network } = this.#stage;
     return network.runnerCut || !CANARIES.some((address) => network.outside.has(address));
@@ -73,7 +73,7 @@ export class Truth {
   }
 
   /**
-   * Rule 7, as far as it can be seen: a restored backup belongs to this container, is not from the future, and not older than
+   * Invariant 7, as far as it can be seen: a restored backup belongs to this container, is not from the future, and not older than
    * the RPO.
    */
   #restores(): void {
@@ -98,7 +98,7 @@ export class Truth {
     this.#calls = calls.length;
   }
 
-  /** Rule 8: the copy of every successful operation did answer when it was verified. */
+  /** Invariant 8: the copy of every successful operation responded when it was verified. */
   #success(op: Operation): void {
     if (op.status === 'running' || this.#ended.has(op.id)) return;
     this.#ended.add(op.id);
@@ -110,10 +110,10 @@ export class Truth {
       (up) =>
         up.place === place &&
         verifiedAt !== null &&
-        // If the runner's clock was set meanwhile, the time of the verification can't be told.
+        // If the runner's clock was set meanwhile, the time of the verification is unknown.
         (Math.abs(skew) > 0 || (up.from <= verifiedAt && (up.to ?? Infinity) >= verifiedAt - 10_000)),
     );
-    if (!answered) this.#break(`8: ${op.id} of ${op.container} is done, and ${place} did not answer`);
+    if (!answered) this.#break(`8: ${op.id} of ${op.container} is done, but ${place} did not respond`);
   }
 
   #look(): void {

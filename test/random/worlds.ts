@@ -44,10 +44,10 @@ interface Draw {
   readonly storageMiB: number;
   readonly identity: 'new-vmid' | 'same-vmid';
   readonly autostart: 'pve' | 'proxwarden';
-  /** Of two nodes, one may go on alone. */
+  /** Of two nodes, one may continue alone. */
   readonly alone: boolean;
   readonly tried: boolean;
-  /** Services are checked every ten seconds, with grace times. */
+  /** Services are checked every ten seconds, with grace periods. */
   readonly quick: boolean;
   /** The last node keeps stopped copies. */
   readonly standby: boolean;
@@ -69,7 +69,7 @@ const draw: fc.Arbitrary<Draw> = fc.record({
   nodes: fc.constantFrom(3, 3, 3, 4, 2),
   homes: fc.array(fc.nat(3), { minLength: 1, maxLength: NAMES.length }),
   onboot: fc.boolean(),
-  // Without this right, ProxWarden can't prevent a dead node's container from starting later. Most worlds have it.
+  // Without this privilege, ProxWarden cannot prevent a failed node's guest from starting later. Most worlds have it.
   guardRight: fc.constantFrom(true, true, true, false),
   fence: fc.constantFrom<Fence>('plug', 'plug', 'plug-and-word', 'word', 'none'),
   // In hours.
@@ -102,7 +102,7 @@ const draw: fc.Arbitrary<Draw> = fc.record({
   ),
 });
 
-/** The inventory accepts no risk by name, so two copies never run, whatever happens. */
+/** The inventory accepts no risk, so two copies never run, whatever happens. */
 export const randomWorld: fc.Arbitrary<RandomWorld> = draw.map(build);
 
 function build(drawn: Draw): RandomWorld {

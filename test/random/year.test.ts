@@ -1,8 +1,8 @@
 /**
- * Checks that ProxWarden lasts: after a year of use (year.ts) everything is protected, nothing has piled up, no run has become
- * more expensive, and people have got the messages that they need and no others. year.txt has all messages of that year.
- * Every test run plays four weeks; `SOAK=1 npm test -- random/year` plays the whole year, and `RECORD=1` in addition writes
- * the messages anew. Read them like a person who gets them on a phone.
+ * Checks long-term operation: after a year of use (year.ts) every guest is protected, nothing has piled up, no run has become
+ * more expensive, and only the necessary notifications were sent. year.txt lists all notifications of that year.
+ * Every test run plays four weeks; `SOAK=1 npm test -- random/year` plays the whole year, and `RECORD=1` in addition rewrites
+ * the list. Review it as an operator who gets these titles on a phone.
  */
 import assert from 'node:assert/strict';
 import { lstatSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';

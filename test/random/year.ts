@@ -11,7 +11,7 @@ import { WorldFile } from '../scenarios/harness/world.ts';
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 const KEPT_BACKUPS = 3;
-/** The first seven weeks have looks every ten seconds, the others one run a minute. */
+/** The first seven weeks have polls every ten seconds, the others one run a minute. */
 const QUICK_DAYS = 49;
 const LOOKS = ['--for', '55s', '--every', '10s'];
 /** Days of the first month without events, with two containers and with three. */
@@ -74,13 +74,13 @@ function worksOn(node: string, container: string, work: readonly Happening[]): H
 
 const rebooted = (node: string): Happening[] => [`reboot ${node}`, 'wait 5m', 'cron 3'];
 const upgraded = (node: string): Happening[] => [(year) => year.upgrade(node), ...rebooted(node)];
-/** A node dies and its container comes up elsewhere. Days later, the node is powered on again. */
+/** A node fails and its container comes up elsewhere. Days later, the node is powered on again. */
 const dies = (node: string, container: string): Happening[] => [
   `kill ${node}`,
   'cron 5',
   (year) => year.runsElsewhere(container, node),
 ];
-/** People clean up the old container, as ProxWarden has told them to. */
+/** An operator deletes the old copy, as ProxWarden has advised. */
 const cleared = (container: string): Happening[] => [
   `run cleanup ${container} --yes ${container}`,
   (year) => year.prune(),
@@ -265,7 +265,7 @@ export class Year {
   }
 
   /**
-   * The messages that people got, one line for each with its time and title. Days begin at noon (UTC), and times are in
+   * The notifications that were sent, one line for each with its time and title. Days begin at noon (UTC), and times are in
    * Berlin's time zone.
    */
   messages(): string {

@@ -1,5 +1,5 @@
 /**
- * Plays a large batch (scenario 36): 40 containers on the node that dies, and two nodes with room for 25. It checks what is
+ * Plays a large batch (scenario 36): 40 containers on the node that fails, and two nodes with capacity for 25. It checks what is
  * carried out, in which order, how many at the same time, and how long it takes compared with the best possible time.
  */
 import assert from 'node:assert/strict';
@@ -21,7 +21,7 @@ const AHEAD = 2 * PER_NODE;
 interface Restore {
   readonly container: string;
   readonly node: string;
-  /** Seconds since the start, when the restore was begun (decided) and when it was over. */
+  /** Seconds since the start, when the restore was decided and when it ended. */
   readonly begun: number;
   readonly to: number;
 }
@@ -73,9 +73,9 @@ function atOnce(tasks: readonly Task[]): number {
   );
 }
 
-// The folders `batch`, `batch-over-runs` and `fleet` play the same in less time.
+// The scenarios `batch`, `batch-over-runs` and `fleet` cover the same in less time.
 
-test('40 containers, room for 25: by priority, within the limits, the rest named', async (t) => {
+test('restores 25 of 40 guests by priority and within the limits, and reports the rest', async (t) => {
   const world = WorldFile.parse(parse(read('world.yaml')));
   const slow = { ...world, containers: world.containers.map((c) => ({ ...c, diskMiB: 3000 })) };
   const limits = `failoversPerHour: 100, restoresPerNode: ${PER_NODE}, restoresPerStorage: ${PER_STORAGE}`;
@@ -114,7 +114,7 @@ test('40 containers, room for 25: by priority, within the limits, the rest named
       assert.equal(atOnce(those), PER_NODE);
       const order = here.toSorted((a, b) => a.begun - b.begun).map((r) => Number(r.container.slice(4)));
       for (const [index, one] of order.entries())
-        // For each place, one container restores and one is prepared.
+        // For each restore slot, one container restores and one is prepared.
         assert.ok(index < AHEAD || one < (order[index - AHEAD] ?? 0), `${node}: ${order.join(' ')}`);
     }
     assert.equal(atOnce(tasks), PER_STORAGE);

@@ -1,6 +1,6 @@
 /**
- * Tests one inventory with two clusters and a stand-alone node, each with its own way to log in: trouble in one of them does
- * not touch the others, and the common limits hold over all of them.
+ * Tests one inventory with two clusters and a stand-alone node, each with its own credentials. A fault in one of them does not
+ * affect the others, and the shared limits apply to all of them together.
  */
 import assert from 'node:assert/strict';
 import { setMaxListeners } from 'node:events';
@@ -20,7 +20,7 @@ import { password, tokenSecret } from '../secrets.ts';
 import { probeLab } from './harness/prober.ts';
 import { worldOf, WorldFile } from './harness/world.ts';
 
-/** A lab that notes how its callers were authorised. */
+/** A lab that records how its callers authenticated. */
 class HeardLab extends Lab {
   readonly authorised = new Set<string>();
   readonly logins: string[] = [];
@@ -109,7 +109,7 @@ class Fleet {
   readonly clock = new VirtualClock();
   readonly labs: Readonly<Record<Place, HeardLab>>;
   env: Record<string, string> = { HOME, ATTIC, OFFICE };
-  /** The canaries that answer. */
+  /** The canaries that respond. */
   readonly outside = new Set(PLACES.map((place) => `${NET[place]}.1:53`));
   readonly nodes = new Map(
     PLACES.flatMap((place) => [1, 2, 3].map((n) => [`${NET[place]}.${10 + n}`, `pve${n}`] as const)),
@@ -181,7 +181,7 @@ class Fleet {
     return { code, said: said.join('\n'), ms: clock.now() - begun };
   }
 
-  /** Lets a minute of runs see the silence. Before that the cluster's word alone is no proof. */
+  /** Lets runs observe the outage for a minute. Before that, the cluster's offline report alone is no proof. */
   async silentMinute(): Promise<Ran> {
     await this.minute();
     const ran = await this.run('check-and-failover');
@@ -194,7 +194,7 @@ class Fleet {
     return this.clock.advance(60_000);
   }
 
-  /** Asserts that all callers were authorised as the inventory says for that place, and in no other way. */
+  /** Asserts that all callers authenticated as the inventory specifies for that place, and in no other way. */
   assertNothingCrossed(): void {
     const { home, office, attic } = this.labs;
     assert.deepEqual([...home.authorised], [`PVEAPIToken=${HOME}`]);
@@ -209,7 +209,7 @@ function lines({ said }: Ran, pattern: RegExp): number {
   return said.split('\n').filter((line) => pattern.test(line)).length;
 }
 
-test('all well: one run looks at all of them, each with its own credentials', async (t) => {
+test('one run polls all clusters, each with its own credentials', async (t) => {
   const fleet = new Fleet(t);
   const ran = await fleet.run('check-and-failover');
   assert.equal(ran.code, 0, ran.said);
@@ -218,7 +218,7 @@ test('all well: one run looks at all of them, each with its own credentials', as
   fleet.assertNothingCrossed();
 });
 
-test('one cluster out of reach and one with a wrong token: the third is failed over all the same', async (t) => {
+test('a guest fails over although one other cluster is unreachable and another rejects its token', async (t) => {
   const fleet = new Fleet(t);
   assert.equal((await fleet.run('check-and-failover')).code, 0);
   fleet.env = { ...fleet.env, ATTIC: `ha@pve!attic=${tokenSecret(9)}` };
@@ -249,7 +249,7 @@ test('one cluster out of reach and one with a wrong token: the third is failed o
   assert.equal(wrong, `PVEAPIToken=${ATTIC}`);
 });
 
-test('a wrong password: one sentence about that cluster, tried once per endpoint at most, the others untouched', async (t) => {
+test('a wrong password is reported once, is tried at most once per endpoint, and does not affect other clusters', async (t) => {
   const fleet = new Fleet(t);
   fleet.env = { ...fleet.env, OFFICE: password('guessed') };
   const ran = await fleet.run('check-and-failover');
@@ -261,7 +261,7 @@ test('a wrong password: one sentence about that cluster, tried once per endpoint
   assert.equal(fleet.labs.office.authorised.size, 0);
 });
 
-test('credentials that cannot be read hold up no other cluster; when there is no other, nothing is done', async (t) => {
+test('unreadable credentials do not block other clusters, and end the run if no cluster is left', async (t) => {
   const fleet = new Fleet(t);
   fleet.env = { HOME, ATTIC: 'no token at all' };
   const ran = await fleet.run('check-and-failover');
@@ -274,7 +274,7 @@ test('credentials that cannot be read hold up no other cluster; when there is no
   assert.equal((await fleet.run('check-and-failover')).code, 2);
 });
 
-test('limits count over all clusters', async (t) => {
+test('limits apply to all clusters together', async (t) => {
   const fleet = new Fleet(t, 'limits: { failoversPerRun: 1 }\n');
   assert.equal((await fleet.run('check-and-failover')).code, 0);
   fleet.labs.home.kill('pve1');

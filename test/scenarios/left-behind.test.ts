@@ -1,4 +1,4 @@
-/** Tests the remains of a test on a node that never comes back. */
+/** Tests the leftovers of a test restore on a node that never recovers. */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import { WorldFile } from './harness/world.ts';
 
 const FOLDER = 'test/scenarios/drill-cut-off';
 
-test('a test that was cut off on a node which has left the cluster ends', async () => {
+test('an interrupted test restore is canceled if its node has left the cluster', async () => {
   const world = WorldFile.parse(parse(readFileSync(`${FOLDER}/world.yaml`, 'utf8')));
   const stage = new Stage(world, { inventory: readFileSync(`${FOLDER}/inventory.yaml`, 'utf8') });
   const does = async (...steps: readonly string[]): Promise<void> => {

@@ -1,7 +1,7 @@
 /**
- * Loses the answer to one write, or the write itself. In each case the world is read back first, and the end is the same. Every
- * writing call of a few stories takes its turn: POST, PUT and DELETE, for tasks and settings. `npm test` takes every eighth
- * loss, `npm run soak` all.
+ * Loses the response to one write, or the write itself. In each case ProxWarden first reads the cluster's state back, and the
+ * outcome is the same. Covers every writing call of a few stories: POST, PUT and DELETE, for tasks and settings. `npm test`
+ * plays every eighth loss, and `npm run soak` all of them.
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -26,7 +26,7 @@ interface Story {
 
 const stories: readonly Story[] = [
   {
-    name: 'the failover of a dead node',
+    name: 'a failover from a failed node',
     folder: 'node-dies',
     before: ['cron', 'wait 20s', 'kill pve1'],
     step: 'cron',
@@ -41,11 +41,11 @@ const stories: readonly Story[] = [
     ends: ['pve3'],
   },
   {
-    name: 'a planned move that is undone',
+    name: 'a planned move that is rolled back',
     folder: 'node-dies',
     before: [
       'cron',
-      // Something answers at that address until the copy is deleted, so the copy is not started.
+      // Something responds at that address until the copy is deleted, so the copy is not started.
       'before /POST .nodes.pve3.lxc vmid/: at 10.0.0.101:80 refused',
       'after /DELETE .nodes.pve3.lxc/: at 10.0.0.101:80 lab',
     ],
@@ -61,7 +61,7 @@ const stories: readonly Story[] = [
     ends: ['pve1'],
   },
   {
-    name: 'keeping a returned original down',
+    name: 'the run that keeps a returned original stopped',
     folder: 'node-dies',
     before: ['cron', 'wait 20s', 'kill pve1', 'cron', 'revive pve1', 'wait 40s'],
     step: 'cron',
@@ -131,16 +131,16 @@ function assertEnd(stage: Stage, story: Story, made: number): void {
   assert.deepEqual(
     running.map((copy) => copy.node),
     story.ends,
-    'where it runs',
+    'the nodes on which web is running',
   );
   assert.ok(
     running.every((copy) => copy.services.every((s) => s.up)),
-    'it answers',
+    'web passes its checks',
   );
   const tasks = stage.lab.calls
     .slice(made)
     .filter((c) => /^POST .*(lxc vmid|status|vzdump)|^DELETE .*lxc/.test(c) && c.endsWith(' 200'));
-  assert.equal(new Set(tasks).size, tasks.length, `asked for twice: ${tasks.join('; ')}`);
+  assert.equal(new Set(tasks).size, tasks.length, `requested twice: ${tasks.join('; ')}`);
 }
 
 if (inWorker)
@@ -157,12 +157,12 @@ function loseAll(): void {
   after(() => workers.close());
   const told = async (task: Task) => Told.parse(JSON.parse(await workers.run(JSON.stringify(task))));
 
-  describe('the answer to one write is lost in', () => {
+  describe('a lost response to one write does not change the outcome of', () => {
     for (const [index, story] of stories.entries())
       test(story.name, async (t) => {
         const calls = await told({ story: index, call: 0, how: 'lost' });
         const all = calls.flatMap((name, n) =>
-          // For the client a proxy's error is the same as silence, so they take turns.
+          // For the client a proxy's error is the same as no response, so the errors alternate.
           HOW.filter((_, h) => h < 2 || (n + h) % 4 === 0)
             .filter(() => story.only?.test(name) !== false)
             .map((how) => ({ story: index, call: n + 1, how })),
@@ -175,7 +175,7 @@ function loseAll(): void {
         assert.equal(
           failures.length,
           0,
-          `${failures.length} of ${taken.length} went wrong:\n${failures.map((f) => f.split('\n')[0]).join('\n')}\n${failures[0] ?? ''}`,
+          `${failures.length} of ${taken.length} failed:\n${failures.map((f) => f.split('\n')[0]).join('\n')}\n${failures[0] ?? ''}`,
         );
       });
   });

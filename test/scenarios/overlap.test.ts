@@ -1,6 +1,6 @@
 /**
- * Makes a run every minute while a restore takes half an hour. Meanwhile the others are checked, counted and looked after, no
- * run waits for the one that restores, nobody else takes over its operation, and the lock is held only for moments.
+ * Starts a run every minute while a restore takes half an hour. Meanwhile the other guests are checked and handled, no run waits
+ * for the restoring run or takes over its operation, and the lock is held only briefly.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -13,7 +13,7 @@ import { Stage } from './harness/stage.ts';
 import { carryOut } from './harness/steps.ts';
 import { WorldFile } from './harness/world.ts';
 
-/** `npm run soak` goes on to the end of the restore. */
+/** `npm run soak` continues to the end of the restore. */
 const RUNS = process.env['SOAK'] === undefined ? 10 : 30;
 const MINUTE = 60_000;
 /** This takes half an hour at 50 MiB a second. */
@@ -72,7 +72,7 @@ function watchHolds(t: TestContext): number[] {
   return held;
 }
 
-test('a run every minute while a restore takes half an hour', async (t) => {
+test('runs keep monitoring the other guests during a restore of half an hour', async (t) => {
   const stage = new Stage(WorldFile.parse(parse(WORLD)), { inventory: INVENTORY });
   t.after(() => stage.close());
   const held = watchHolds(t);
@@ -95,14 +95,14 @@ test('a run every minute while a restore takes half an hour', async (t) => {
     // If the run had missed the others, this time would be a whole minute older.
     assert.ok(
       (record?.countedAt ?? 0) > stage.clock.now() - 1.5 * MINUTE,
-      `the others were not counted in run ${run}`,
+      `the other guests were not checked in run ${run}`,
     );
     const web = operations().find((op) => op.container === 'web');
     assert.equal(web?.status, 'running', `run ${run}`);
     oldest = Math.max(oldest, stage.clock.now() - web.lease.heartbeatAt);
   }
   assert.ok(oldest <= 31_000, `a heartbeat was ${oldest} ms old`);
-  // A container that stops by itself is started again while web is being restored.
+  // A crashed container is restarted while web is being restored.
   assert.deepEqual(
     operations().map((op) => `${op.container} ${op.kind} ${op.status}`),
     ['web failover running', 'db start done'],

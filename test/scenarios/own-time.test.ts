@@ -1,6 +1,6 @@
 /**
- * Measures the time that is lost with waits for dead machines, on the virtual clock: the network is as slow as a genuine one,
- * and the processor is free.
+ * Measures the time that is spent waiting for failed machines, on the virtual clock: the network is as slow as a real one, and
+ * computing takes no time.
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -27,7 +27,7 @@ async function play(scenario: string, steps: readonly string[], work: (stage: St
   }
 }
 
-/** The time from the decision to the answer, without Proxmox VE's tasks and without the fence, ms. */
+/** The time from the decision to the first passed check, without Proxmox VE's tasks and without the fence, ms. */
 function ownMs(stage: Stage): number {
   const op = openOperations(stage.stateOf('a'), { clock: stage.clock }).list().operations.at(-1);
   assert.ok(op?.data.verifiedAt != null, stage.log.text());
@@ -46,7 +46,7 @@ function ownMs(stage: Stage): number {
   return until - op.createdAt - theirs;
 }
 
-test('from the third failure to the answer: at most five seconds beside Proxmox VE and the fence', async (t) => {
+test('a failover adds at most five seconds to the time of Proxmox VE and the fence', async (t) => {
   await play(
     'node-dies',
     ['cron', 'wait 20s', 'kill pve1', 'cron 3', 'expect running web on pve2'],
@@ -58,7 +58,7 @@ test('from the third failure to the answer: at most five seconds beside Proxmox 
   );
 });
 
-test('a planned move: what has just been stopped is not waited for, either', async (t) => {
+test('a planned move does not wait for a response from the original that it has just stopped', async (t) => {
   const steps = ['cron', 'run failover web --planned --to pve3', 'expect running web on pve3'];
   await play('node-dies', steps, async (stage) => {
     const own = ownMs(stage);
@@ -67,7 +67,7 @@ test('a planned move: what has just been stopped is not waited for, either', asy
   });
 });
 
-test('a look with one of three nodes dead takes a moment longer than one with all alive', async (t) => {
+test('a poll takes only slightly longer when one of three nodes is down', async (t) => {
   const lookMs = async (stage: Stage): Promise<number> => {
     const from = stage.clock.now();
     await carryOut(stage, 'run check');
@@ -79,11 +79,13 @@ test('a look with one of three nodes dead takes a moment longer than one with al
     const first = await lookMs(stage);
     await carryOut(stage, 'cron 2');
     const second = await lookMs(stage);
-    t.diagnostic(`${alive} ms alive, ${first} ms when it has just died, ${second} ms from then on`);
+    t.diagnostic(
+      `${alive} ms with all nodes online, ${first} ms right after the failure, ${second} ms from then on`,
+    );
     assert.ok(
       first <= 3_500,
-      `${first} ms: the first look gives its API, its address and its services their full time`,
+      `${first} ms: the first poll waits the full timeout for the node's API, address and services`,
     );
-    assert.ok(second <= alive + 250, `${second} ms, ${alive} ms with all alive`);
+    assert.ok(second <= alive + 250, `${second} ms, ${alive} ms with all nodes online`);
   });
 });

@@ -27,7 +27,7 @@ describe('the phrasebook', () => {
   const record = (logs: Record<string, string>, other = 'nobody asks'): Promise<void> =>
     new Recordings(folder).record(new Map(Object.entries(logs)), () => Promise.resolve(other));
 
-  test('a line is sentences with places, and their values', () => {
+  test('splits a line into sentences with placeholders, and their values', () => {
     const cases: [line: string, sentences: string[], values: string[]][] = [
       [
         'web: restore: nas:backup/backup-of-101(-4h00m00s) restored on pve2 as CT 1000101',
@@ -65,7 +65,7 @@ describe('the phrasebook', () => {
     assert.equal(new Recordings(folder).log('two'), log);
   });
 
-  test('a sentence that another story still says keeps its key, and the new one gets its own', async () => {
+  test('a sentence that another scenario still uses keeps its key, and the new one gets its own', async () => {
     await record({ one: says('web has never felt any better') }, says('web is quite well'));
     assert.equal(
       read('phrases.txt'),
@@ -74,7 +74,7 @@ describe('the phrasebook', () => {
     assert.equal(read('one/expected.log'), '+1m00s    err   [container-never-felt web]\n');
   });
 
-  test('what nobody says any more is dropped', async () => {
+  test('drops sentences that no scenario uses', async () => {
     await record({ one: says('web'), two: says('web is quite well') });
     assert.equal(read('phrases.txt'), BOOK);
     await record({ two: says('web') });
@@ -82,7 +82,7 @@ describe('the phrasebook', () => {
   });
 
   // `[exclude-path]` is a value of the inventory.
-  test('every key and every place of the recorded logs is filled', () => {
+  test('resolves every key and placeholder in the recorded logs', () => {
     const recordings = new Recordings();
     const stories = readdirSync(join('test', 'scenarios'));
     const open = stories.flatMap((story) =>
@@ -90,10 +90,10 @@ describe('the phrasebook', () => {
         ([text]) => `${story}: ${text}`,
       ),
     );
-    assert.deepEqual(open, [], 'take the phrasebook of the main branch, and record these stories anew');
+    assert.deepEqual(open, [], 'take the phrasebook of the main branch, and record these scenarios again');
   });
 
-  test('a quiet run is one line', async () => {
+  test('records a quiet run as one line', async () => {
     const log =
       '+0m00s    $     proxwarden check-and-failover\n+0m00s    out   web is quite well\n+0m00s    exit  0\n';
     await record({ one: log });

@@ -1,6 +1,6 @@
 /**
- * Kills the runner of a rehearsal between any two of its steps. Once the node has power, the next runs make everything run
- * again that ran before, and leave nothing of the rehearsal.
+ * Kills the runner of a rehearsal between any two of its steps. Once the node has power, the next runs restart every guest that
+ * was running before, and remove all leftovers of the rehearsal.
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -15,7 +15,7 @@ import { carryOut } from './harness/steps.ts';
 import { WorldFile } from './harness/world.ts';
 
 const FOLDER = 'test/scenarios/rehearse';
-/** Stories of a rehearsal, and all that runs before and after it. */
+/** Stories of a rehearsal, and the guests that run before and after it. */
 const STORIES = {
   rehearse: ['101@pve1', '102@pve2', '200@pve1'],
   'vm-rehearse-own-machine': ['201@pve1', '202@pve2'],
@@ -34,7 +34,7 @@ interface Death {
   readonly afterwards: readonly string[];
 }
 
-/** Plays a rehearsal that dies somewhere, and the runs after it. Returns how many writes it has made. */
+/** Plays a rehearsal that is killed at some point, and the runs after it. Returns how many writes it has made. */
 async function play({
   story = 'rehearse',
   writesLeft,
@@ -75,7 +75,7 @@ async function play({
     assert.deepEqual(running.toSorted(), STORIES[story]);
     const { containers, backups } = stage.lab.status();
     const left = [...containers, ...backups].filter(({ vmid }) => isDrillVmid(vmid));
-    assert.deepEqual(left, [], 'something is left of it');
+    assert.deepEqual(left, [], 'the rehearsal has leftovers');
     assert.deepEqual(stage.state().maintenance, {});
     assert.deepEqual(await guards(stage), []);
     const journals = openOperations(stage.stateOf('a'), { clock: stage.clock, folder: 'rehearsals' });
@@ -90,7 +90,7 @@ async function play({
   }
 }
 
-test('a rehearsal is killed, and all that ran before runs again', async (t) => {
+test('all guests run again after a rehearsal is killed', async (t) => {
   const afterwards = ['wait 1m', 'plug pve1 on', 'wait 2m', 'cron 5'];
   for (const story of ['rehearse', 'vm-rehearse-own-machine'] as const) {
     const writes = await play({ story, afterwards });
@@ -100,18 +100,18 @@ test('a rehearsal is killed, and all that ran before runs again', async (t) => {
   }
 });
 
-test('a rehearsal is killed while its container is restored or backed up, and the next run comes before that has ended', async () => {
+test('cleans up a killed rehearsal whose restore or backup is still running at the next run', async () => {
   for (const callsLeft of [1, 4]) await play({ callsLeft, throughputMiB: 1, afterwards: ['cron 5'] });
 });
 
-test('a rehearsal is killed while its own virtual machine is made or restored, which may leave an empty one', async () => {
+test('cleans up a rehearsal that is killed while its VM is created or restored, which may leave an empty VM', async () => {
   const story = 'vm-rehearse-own-machine';
   await play({ story, killedBy: /POST .*pve1.qemu /, afterwards: ['cron 5'] });
   const afterwards = ['plug pve1 on', 'wait 1m', 'cron 5'];
   await play({ story, killedBy: /POST .*pve2.qemu /, throughputMiB: 0.005, afterwards });
 });
 
-test('a rehearsal is killed in its backup and quorum is lost: a root shell removes the lock, or a person does', async () => {
+test('a root shell or an operator removes the lock after a rehearsal is killed during its backup and quorum is lost', async () => {
   const killedBy = /POST .*vzdump /;
   const lost = ['kill pve2', 'wait 40s', 'revive pve2', 'wait 60s', 'cron 2'];
   await play({ killedBy, throughputMiB: 3, afterwards: lost });
@@ -120,7 +120,7 @@ test('a rehearsal is killed in its backup and quorum is lost: a root shell remov
   await play({ story: 'vm-rehearse-own-machine', killedBy, throughputMiB: 0.05, afterwards });
 });
 
-test('a node keeps its power while something is restored on it', async () => {
+test('a rehearsal does not power off a node during a restore on it', async () => {
   const world = { ...WorldFile.parse(parse(readFileSync(`${FOLDER}/world.yaml`, 'utf8'))), throughputMiB: 1 };
   const stage = new Stage(world, { inventory: readFileSync(`${FOLDER}/inventory.yaml`, 'utf8') });
   try {
@@ -163,13 +163,13 @@ async function refused(
   }
 }
 
-test('a token that may make no copies: nothing is shut down, and the command for its rights is named', async () => {
+test('a rehearsal without privileges for test copies shuts nothing down, and names the command that grants them', async () => {
   const log = await refused({ drills: false });
   assert.match(log, /there is no pool for test copies.*nothing was shut down\n.*`proxwarden init --rights`/);
   assert.doesNotMatch(log, /lab {3}.*shut down/);
 });
 
-test('the worker that makes its virtual machine is killed: nothing is shut down, and what only root can delete is named', async () => {
+test('a rehearsal whose VM creation is killed shuts nothing down, and names the commands that delete the leftover', async () => {
   const log = await refused(
     {},
     (yaml) => yaml,
@@ -188,12 +188,12 @@ test('the worker that makes its virtual machine is killed: nothing is shut down,
   assert.doesNotMatch(log, /lab {3}.*shut down/);
 });
 
-test('an inventory that protects nothing: the refusal says so', async () => {
+test('a rehearsal is refused if the inventory protects no guest', async () => {
   const log = await refused({}, (yaml) => yaml.replaceAll('    vmid:', '    mode: observe\n    vmid:'));
   assert.match(log, /the inventory protects none in home\n.*`mode: protect`/);
 });
 
-test('Ctrl-C when a guest is down: it runs again at once, also one that has been moved before', async () => {
+test('Ctrl-C restarts a stopped guest at once, even one that was moved before', async () => {
   const world = WorldFile.parse(parse(readFileSync(`${FOLDER}/world.yaml`, 'utf8')));
   const stage = new Stage(world, { inventory: readFileSync(`${FOLDER}/inventory.yaml`, 'utf8') });
   try {

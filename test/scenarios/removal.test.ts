@@ -1,5 +1,5 @@
 /**
- * Tests which copies ProxWarden deletes, and what stops a deletion at the last moment. In each test somebody uses the copy
+ * Tests which copies ProxWarden deletes, and what stops a deletion at the last moment. In each test an operator uses the copy
  * after ProxWarden has decided to delete it, which one check has to notice.
  */
 import assert from 'node:assert/strict';
@@ -24,7 +24,7 @@ interface Purpose {
 }
 
 const PURPOSES = {
-  'an unstarted copy of a move that is undone': {
+  'an unstarted copy of a rolled-back move': {
     vmid: 1_000_101,
     node: 'pve2',
     before: ['cron', 'after /POST .nodes.pve2.lxc /: start 101 by hand'],
@@ -43,20 +43,20 @@ const PURPOSES = {
     before: ['cron 2', 'wait 1m'],
     removes: 'run standby drop web',
   },
-  'a standby whose successor is there': {
+  'a replaced standby': {
     vmid: 999_100_101,
     node: 'pve3',
     entry: 'standby: { node: pve3 }',
     before: ['cron 2', 'run backup web', 'wait 10m'],
     removes: 'run standby refresh web',
   },
-  'an older copy, by hand': {
+  'an older copy in a manual cleanup': {
     vmid: 101,
     node: 'pve1',
     before: ['cron', 'run failover web --planned --to pve2', 'wait 168h', 'cron', 'run backup web'],
     removes: 'run cleanup web --yes web',
   },
-  'an older copy, by itself': {
+  'an older copy in an automatic cleanup': {
     vmid: 101,
     node: 'pve1',
     entry: 'cleanup: 7d',
@@ -95,47 +95,47 @@ const takesIt: Trouble = async (stage, copy) => {
 };
 
 const TROUBLES: Readonly<Record<string, readonly [Trouble, ...(keyof typeof PURPOSES)[]]>> = {
-  'it runs': [
+  'it is started': [
     starts,
-    'an unstarted copy of a move that is undone',
+    'an unstarted copy of a rolled-back move',
     'a test copy',
     'a standby',
-    'an older copy, by hand',
+    'an older copy in a manual cleanup',
   ],
-  'somebody has worked in it': [
+  'it is started and stopped again': [
     worksInIt,
-    'an unstarted copy of a move that is undone',
+    'an unstarted copy of a rolled-back move',
     'a standby',
-    'a standby whose successor is there',
-    'an older copy, by itself',
+    'a replaced standby',
+    'an older copy in an automatic cleanup',
   ],
-  'it is being backed up': [
+  'its backup starts': [
     backsItUp,
-    'an unstarted copy of a move that is undone',
+    'an unstarted copy of a rolled-back move',
     'a test copy',
     'a standby',
-    'an older copy, by hand',
+    'an older copy in a manual cleanup',
   ],
-  'somebody has protected it': [
-    // An unstarted copy may have the protection from its backup, and holds nothing else.
+  'it is protected': [
+    // An unstarted copy may have the protection from its backup, and contains no unique data.
     sets('protection=1'),
     'a test copy',
     'a standby',
-    'an older copy, by hand',
+    'an older copy in a manual cleanup',
   ],
-  'its notes are somebody else’s': [
+  'its notes are overwritten': [
     sets('description=mine'),
-    'an unstarted copy of a move that is undone',
+    'an unstarted copy of a rolled-back move',
     'a test copy',
     'a standby',
   ],
-  'another runner uses it': [
+  'another host takes it over': [
     takesIt,
-    'an unstarted copy of a move that is undone',
+    'an unstarted copy of a rolled-back move',
     'a test copy',
     'a standby',
   ],
-  'its config has changed': [sets('onboot=1'), 'a standby', 'an older copy, by hand'],
+  'its config is changed': [sets('onboot=1'), 'a standby', 'an older copy in a manual cleanup'],
 };
 
 function stageFor({ entry }: Partial<Purpose>, isProtected = false): Stage {
@@ -162,14 +162,14 @@ function isThere({ lab }: Stage, { vmid, node }: Purpose): boolean {
 
 for (const [what, [trouble, ...names]] of Object.entries(TROUBLES))
   for (const name of names)
-    test(`${name} stays when at the last moment ${what}`, async () => {
+    test(`${name} is kept if ${what} just before the deletion`, async () => {
       const purpose: Purpose = PURPOSES[name];
       const { vmid, node, before, removes } = purpose;
       const stage = stageFor(purpose);
       let happened = false;
       try {
         await play(stage, ...before);
-        // This is the last read before ProxWarden looks at the copy itself and asks for its removal.
+        // This is the last read before ProxWarden inspects the copy itself and requests its deletion.
         stage.labs.traps.push({
           pattern: new RegExp(`GET /nodes/${node}/tasks.*vmid=${vmid}&.*vzdestroy`),
           times: 1,
@@ -188,11 +188,8 @@ for (const [what, [trouble, ...names]] of Object.entries(TROUBLES))
       }
     });
 
-for (const name of [
-  'an unstarted copy of a move that is undone',
-  'a standby whose successor is there',
-] as const)
-  test(`${name} stays when somebody works in it while the runner that was to delete it is dead`, async () => {
+for (const name of ['an unstarted copy of a rolled-back move', 'a replaced standby'] as const)
+  test(`${name} is kept if an operator uses it after the deleting run was killed`, async () => {
     const purpose: Purpose = PURPOSES[name];
     const { vmid, node, before, removes } = purpose;
     const stage = stageFor(purpose);
@@ -216,7 +213,7 @@ for (const name of [
     }
   });
 
-test('the test copy of a protected container is deleted, whether its test ends or is cut off before its start', async () => {
+test('the test copy of a protected container is deleted, whether its test ends or is interrupted before the copy starts', async () => {
   const stage = stageFor({}, true);
   try {
     await play(stage, 'cron', 'run drill web', 'expect exit 0', 'expect copies web 1');

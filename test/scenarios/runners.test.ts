@@ -1,7 +1,7 @@
 /**
- * Runs a runner on every node, with one state on the cluster's file system, while a dead node's container has to be failed
+ * Runs a runner on every node, with one state on the cluster's file system, while a failed node's guest has to be failed
  * over. Right after each durable write, and each writing call, something happens to the acting runner or its node. In every
- * case the others reach the same end, and nothing is asked for twice.
+ * case the others reach the same outcome, and nothing is requested twice.
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -20,7 +20,7 @@ const ACTING = 'pve2';
 
 const FATES: Readonly<Record<string, (stage: Stage) => void>> = {
   'it is killed': (stage) => stage.lastRunner?.die(),
-  'its node dies': (stage) => stage.lab.kill(ACTING),
+  'its node fails': (stage) => stage.lab.kill(ACTING),
   'its node is cut off': (stage) => stage.lab.cut(ACTING),
   'corosync loses its node': (stage) => stage.machines.clusterFs?.part(ACTING, stage.clock.now()),
 };
@@ -63,7 +63,7 @@ async function tell({ fate, ...doom }: Task): Promise<z.infer<typeof Made>> {
     await step('expect 0 protected backups');
     for (const pattern of AT_MOST_ONCE) {
       const found = stage.lab.calls.filter((call) => pattern.test(call));
-      assert.ok(found.length <= 1, `asked for twice: ${found.join('; ')}`);
+      assert.ok(found.length <= 1, `requested twice: ${found.join('; ')}`);
     }
     return { writes: acting?.writes ?? 0, calls: acting?.calls ?? 0 };
   } catch (error) {
@@ -83,7 +83,7 @@ else {
   after(() => workers.close());
   const told = async (task: Task) => Made.parse(JSON.parse(await workers.run(JSON.stringify(task))));
 
-  test('whatever befalls the runner that acts, another one goes on', async (t) => {
+  test('another host resumes the failover after any failure of the acting host', async (t) => {
     const { writes, calls } = await told({ fate: null });
     const points = [
       ...Array.from({ length: writes }, (_, n) => ({ writesLeft: n + 1 })),
@@ -99,10 +99,6 @@ else {
       t,
       `${tasks.length} of ${all.length} points at which the acting one of several runners is lost (SOAK=1: all of them)`,
     );
-    assert.equal(
-      failures.length,
-      0,
-      `${failures.length} of ${tasks.length} went wrong:\n${failures[0] ?? ''}`,
-    );
+    assert.equal(failures.length, 0, `${failures.length} of ${tasks.length} failed:\n${failures[0] ?? ''}`);
   });
 }

@@ -1,6 +1,6 @@
 /**
- * Plays every folder here as a story: a world, an inventory, events, and the exact log that must come out. `RECORD=1 npm test
- * -- scenarios/scenarios` writes the logs and the phrasebook anew; look at the changes before you commit them.
+ * Plays every scenario in this directory: a world, an inventory, steps, and the exact log that they must produce. `RECORD=1 npm
+ * test -- scenarios/scenarios` rewrites the logs and the phrasebook; review the changes before you commit them.
  * `SCENARIO=node,plug npm test -- scenarios/scenarios` plays only those with one of these words in their name.
  */
 import assert from 'node:assert/strict';
@@ -32,7 +32,7 @@ function tell(): void {
   const workers = new Workers(import.meta.url);
   after(() => workers.close());
 
-  test('every scenario says what it is about, and every number of the list has one', (t) => {
+  test('every scenario has a description, and every numbered case has a scenario', (t) => {
     const told = new Set<number>();
     for (const name of only === undefined ? names : []) {
       const [title = '', empty, intent = ''] = readFileSync(join(ROOT, name, 'README.md'), 'utf8').split(
@@ -40,7 +40,7 @@ function tell(): void {
       );
       const match = /^# (\S+)(?: \((\d+(?:, \d+)*)\))?$/.exec(title);
       assert.equal(match?.[1], name, `the title of ${name}`);
-      assert.deepEqual([empty, intent === ''], ['', false], `${name} says nothing`);
+      assert.deepEqual([empty, intent === ''], ['', false], `${name} has no description`);
       for (const number of match?.[2]?.split(', ') ?? []) told.add(Number(number));
     }
     if (only !== undefined) return;
@@ -68,9 +68,9 @@ function tell(): void {
         } else {
           const expected = recordings.log(name);
           if (log !== expected) assert.fail(difference(name, log, expected));
-          assert.deepEqual(fresh, [], `not in ${LIST}: RECORD=1 adds what is new; nothing in it is renamed`);
+          assert.deepEqual(fresh, [], `not in ${LIST}: RECORD=1 adds new texts; never rename existing ones`);
         }
-        assert.deepEqual(gone, [], `later runs look for it, see ${LIST}`);
+        assert.deepEqual(gone, [], `later runs depend on this text, see ${LIST}`);
       });
   });
   if (records)
@@ -86,10 +86,10 @@ function tell(): void {
     const lines = [...linesOnlyIn(expected, log, '-'), ...linesOnlyIn(log, expected, '+')];
     const fresh = recordings.fresh(name, log).map(({ text }) => `not in the phrasebook: ${text}`);
     return [
-      `${name} tells another story (- recorded, + now)`,
+      `${name} differs from its recorded log (- recorded, + now)`,
       ...lines.toSorted((a, b) => a.at - b.at).map(({ line }) => line),
       ...new Set(fresh),
-      `if that is right: SCENARIO=${name} RECORD=1 npm test -- scenarios/scenarios`,
+      `if the change is intended, run: SCENARIO=${name} RECORD=1 npm test -- scenarios/scenarios`,
     ].join('\n');
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Races two runners with a state each. One of them knows no standby (an earlier version, another checkout) and restores the
- * backup while the other one starts the standby. Whoever is first, and by however little: in the end one copy runs, and never
- * two.
+ * Races two hosts with separate states. One of them does not know the standby (an earlier version, another checkout) and restores
+ * the backup while the other one starts the standby. Whichever is first, and by however little, one copy runs in the end, and
+ * two never run at the same time.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -36,7 +36,7 @@ interface Race {
   readonly diskMiB: number;
   /** How much later than the restoring runner the other one begins; negative: earlier. */
   readonly laterMs: number;
-  /** How long the write is held up by which the standby takes over. */
+  /** The delay of the write that promotes the standby. */
   readonly slowMs?: number;
 }
 
@@ -98,11 +98,11 @@ drills: true
 const every = process.env['SOAK'] !== undefined;
 /** Near these moments the winner changes. */
 const RACES: readonly (readonly [string, readonly Race[]])[] = [
-  ['the standby is taken first', [{ diskMiB: 50, laterMs: -500 }]],
-  ['it is taken while the other one still restores', [{ diskMiB: 5_000, laterMs: 1_000 }]],
-  ['the other one has begun to restore before it is decided on', [{ diskMiB: 50, laterMs: 2_500 }]],
+  ['the standby is promoted first', [{ diskMiB: 50, laterMs: -500 }]],
+  ['the standby is promoted during the restore', [{ diskMiB: 5_000, laterMs: 1_000 }]],
+  ['the restore starts before the standby is chosen', [{ diskMiB: 50, laterMs: 2_500 }]],
   [
-    'it is taken while the other one proves that it may start',
+    'the standby is promoted during the last check before the restored copy starts',
     (every ? Array.from({ length: 40 }, (_, n) => 1_100 + n * 20) : [1_300, 1_400]).map((slowMs) => ({
       diskMiB: 50,
       laterMs: 0,
@@ -112,6 +112,6 @@ const RACES: readonly (readonly [string, readonly Race[]])[] = [
 ];
 
 for (const [what, races] of RACES)
-  test(`one runner restores, the other one starts the standby: ${what}`, async () => {
+  test(`only one copy runs when two hosts race and ${what}`, async () => {
     for (const one of races) await race(one);
   });

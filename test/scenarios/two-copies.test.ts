@@ -1,6 +1,6 @@
 /**
  * Measures in the lab how long two copies of a container run together at most, for each setup, and compares that with doctor's
- * figure (lib/features/doctor/decide/guests/split-brain-exposure.ts). Events come at the worst moment: right after a run has looked.
+ * figure (lib/features/doctor/decide/guests/split-brain-exposure.ts). Events come at the worst moment: right after a poll.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -29,14 +29,14 @@ const BACK = ['wait 52s', 'revive pve1', 'cron 4'];
 const NO_RIGHT = { rights: ['Sys.Audit'] };
 
 const SETUPS: Readonly<Record<string, Setup>> = {
-  'the guard (8.x)': { steps: [...MOVED, ...BACK], together: 'never' },
-  'no guard, and the inventory accepts the return by name': {
+  'with the autostart block (8.x)': { steps: [...MOVED, ...BACK], together: 'never' },
+  'with returnRisk: accepted instead of the autostart block': {
     world: NO_RIGHT,
     failover: ', returnRisk: accepted',
     steps: [...MOVED, ...BACK],
     together: INTERVAL_MS - 5_000,
   },
-  'the same, and its turn in the start order comes after a run has turned its onboot off': {
+  'with returnRisk: accepted, if the start order reaches the original after a run has turned onboot off': {
     world: {
       ...NO_RIGHT,
       containers: [
@@ -54,32 +54,32 @@ const SETUPS: Readonly<Record<string, Setup>> = {
     steps: [...MOVED, ...BACK, 'cron 2'],
     together: INTERVAL_MS / 4,
   },
-  'autostart: proxwarden': {
+  'with autostart: proxwarden': {
     world: NO_RIGHT,
     failover: ', autostart: proxwarden',
     steps: [...MOVED, ...BACK],
     together: 'never',
   },
-  'P1, and its node was only cut off: from the moment that it is back': {
+  'with proof: offline-accepted, after a node that was only cut off reconnects': {
     failover: ', proof: offline-accepted',
-    // If the node is back within a minute, the guard's entry stops the original before a run does.
+    // If the node is back within a minute, the autostart block stops the original before a run does.
     steps: ['cron', 'cut pve1', 'cron 3', 'expect running web on pve1 pve2', 'cron 2'],
     measured: ['mend pve1', 'cron 3'],
     together: INTERVAL_MS - 10_000,
   },
-  'the guard, and a person starts the original as soon as its node is back': {
-    // The HA manager takes some ten seconds to carry out the request, and the next run removes the guard.
+  'with the autostart block, if an operator starts the original as soon as its node recovers': {
+    // The HA manager takes some ten seconds to carry out the request, and the next run removes the autostart block.
     steps: [...MOVED, 'revive pve1', 'wait 10s', 'start 101 by hand', 'cron 3'],
     together: INTERVAL_MS / 2,
   },
-  'a person starts an original that has been dealt with, right after a run': {
+  'if an operator starts a retired original right after a run': {
     steps: [...MOVED, 'revive pve1', 'cron 2', 'start 101 by hand', 'cron 3'],
     together: INTERVAL_MS - 10_000,
   },
 };
 
 for (const [what, { world = {}, failover = '', steps, measured = [], together }] of Object.entries(SETUPS))
-  test(`two copies: ${what}: ${together === 'never' ? 'never' : `at most ${MOST_MS / 1000} s`}`, async () => {
+  test(`split-brain ${together === 'never' ? 'never occurs' : `lasts at most ${MOST_MS / 1000} s`} ${what}`, async () => {
     const stage = new Stage(
       WorldFile.parse({
         containers: [{ vmid: 101, name: 'web', node: 'pve1', serves: ['http 10.0.0.101:80'] }],
@@ -103,7 +103,7 @@ for (const [what, { world = {}, failover = '', steps, measured = [], together }]
       await play(['expect running web on pve2', 'expect onboot 101 off']);
       const { violations } = stage.lab;
       const lengths = violations.map(({ at, until }) => {
-        assert.ok(until !== null, 'two copies run together');
+        assert.ok(until !== null, 'two copies are still running');
         return until - Math.max(at, measured.length > 0 ? begun : 0);
       });
       const log = stage.finish();
@@ -112,7 +112,7 @@ for (const [what, { world = {}, failover = '', steps, measured = [], together }]
         assert.equal(lengths.length, 1, log);
         assert.ok(
           (lengths[0] ?? 0) <= MOST_MS,
-          `${lengths[0] ?? 0} ms together, doctor says ${MOST_MS}\n${log}`,
+          `${lengths[0] ?? 0} ms together, doctor predicts ${MOST_MS}\n${log}`,
         );
         assert.ok(
           (lengths[0] ?? 0) >= together,

@@ -1,5 +1,5 @@
 /**
- * Types the commands that ProxWarden advises: each `→ … \`proxwarden …\`` in a story's log is typed where it was shown, in a
+ * Runs the commands that ProxWarden advises: each `→ … \`proxwarden …\`` in a scenario's log is run where it was shown, in a
  * lab that has had the same events. Advice that differs only in names and numbers is tried once.
  */
 import assert from 'node:assert/strict';
@@ -21,7 +21,7 @@ const REFUSED = [2, 4];
 /** These commands report their findings with their exit code, too. */
 const LOOKS = /^proxwarden (check|status|doctor|decide|validate|audit|report)/;
 
-/** The service came back while the command that gave the advice was still at work. */
+/** The service recovered while the command that gave the advice was still running. */
 const NEEDLESS = / is healthy \(/;
 
 const Advice = z.object({ scenario: z.string(), text: z.string() });
@@ -64,7 +64,7 @@ function advicesIn(said: string): string[] {
 /** The advice in a scenario's log, each with the length of the story before it. */
 function shownIn(scenario: string, log: string): (Advice & { readonly at: number })[] {
   const steps = readFileSync(join(ROOT, scenario, 'steps.yaml'), 'utf8');
-  // If other commands are still at work, nobody can say when the advice was shown.
+  // If other commands are still running, the moment of the advice is ambiguous.
   if (/^- '?(cron on .*|run .* &'?|cron .*--detach)$/m.test(steps)) return [];
   return log.split('\n').flatMap((line, at) => advicesIn(line).map((text) => ({ scenario, text, at })));
 }
@@ -82,7 +82,7 @@ function tell(): void {
     if (!kinds.has(kindOf(text))) kinds.set(kindOf(text), { scenario, text });
   const workers = new Workers(import.meta.url);
   after(() => workers.close());
-  describe('what the screen says to type is taken', { concurrency: true }, () => {
+  describe('advised commands are accepted', { concurrency: true }, () => {
     for (const advice of kinds.values())
       test(`${advice.scenario}: ${advice.text}`, async () => {
         assert.equal(await workers.run(JSON.stringify(advice)), '');
@@ -90,7 +90,7 @@ function tell(): void {
   });
 }
 
-/** Plays the story up to the advice, and types it. Resolves to the refusals with their reasons; empty: there are none. */
+/** Plays the story up to the advice, and runs its commands. Resolves to the refusals with their reasons; empty: there are none. */
 async function typed({ scenario, text }: Advice): Promise<string> {
   const folder = join(ROOT, scenario);
   const read = (name: string): string => readFileSync(join(folder, name), 'utf8');
@@ -113,7 +113,7 @@ async function typed({ scenario, text }: Advice): Promise<string> {
         err: hear((line) => start.io.err(line)),
       },
     });
-    // The typed command has to come before the next event of the story.
+    // The advised command has to come before the next event of the story.
     if (real !== undefined) throw arrived;
     return code;
   };
@@ -124,7 +124,7 @@ async function typed({ scenario, text }: Advice): Promise<string> {
       });
       if (real !== undefined) break;
     }
-    if (real === undefined) return 'it was not said again';
+    if (real === undefined) return 'the advice was not shown again';
     stage.program = here;
     if (real.includes('`- manual`')) takeWords(stage, real);
     // The warnings of the daily check refer to doctor for details.
@@ -153,7 +153,7 @@ const Cluster = z.looseObject({
     .optional(),
 });
 
-/** Adds `- manual` to the fences of the named nodes, as a person does. */
+/** Adds `- manual` to the fences of the named nodes, as an operator would. */
 function takeWords(stage: Stage, text: string): void {
   const folder = join(stage.folder, 'inventory');
   const named = [...text.matchAll(/fence confirm (\S+)\/([\w-]+)/g)];

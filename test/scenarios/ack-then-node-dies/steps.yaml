@@ -8,7 +8,7 @@
 - cron 3
 - expect exit 0
 - expect running web on pve3
-# The copy that a run has just seen is not forgotten by a slip.
+# A mistaken command does not forget a copy that a run has just seen.
 - cron
 - run ack web --forget-copy
 - expect exit 4

@@ -8,7 +8,7 @@
 - wait 60s
 - cron 2
 - expect exit 0
-# A test makes way for a failover.
+# A test restore yields to a failover.
 - run drill db --on pve3 &
 - wait 5s
 - run failover web --planned --to pve2

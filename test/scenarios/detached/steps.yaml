@@ -12,7 +12,7 @@
 - expect 1 calls of /status.start/
 - cron
 - expect exit 0
-# As it should be.
+# The same with a unit that lets the operation finish.
 - revive pve1
 - wait 62m
 - cron 2

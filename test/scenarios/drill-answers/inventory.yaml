@@ -52,5 +52,5 @@ containers:
     vmid: 105
     nodes: [pve2, pve3]
     checks: [http: 'http://10.0.0.105/']
-    # It needs the database.
+    # This guest needs the database.
     drill: { expect: starts }

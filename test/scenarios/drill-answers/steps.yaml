@@ -14,7 +14,7 @@
 - run history web
 - run drill web --keep 1m
 - expect exit 0
-# That of wiki is damaged.
+# The backup of wiki is damaged.
 - run drill --all --for 30s
 - expect exit 1
 - cron

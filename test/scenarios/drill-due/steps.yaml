@@ -1,6 +1,6 @@
 - run pause --for 2m
 - cron 2
-# The first one is begun, and the next one minutes later.
+# The first test restore starts, and the next one follows minutes later.
 - cron
 - cron 7
 - join

@@ -1,6 +1,6 @@
 - cron
 - break hung
-# Those that have never been tested come first; all have their turn within the night.
+# Untested guests come first, and all guests are tested within the night.
 - run drill --all --for 4h --log-level error
 - expect exit 1
 - 'expect said /app-45: would be back in/'

@@ -3,7 +3,7 @@
 - run drill web
 - expect exit killed
 - lose drills
-# Another machine could be testing it.
+# Another host could be testing the copy.
 - cron 2
 - wait 24h
 - cron

@@ -3,7 +3,7 @@
 - expect exit 0
 - run drill db files --on pve3
 - expect exit 4
-# The newest archive breaks off, and no failover takes it any more.
+# The newest archive is truncated, so failovers no longer use it.
 - run drill wiki
 - expect exit 1
 - run drill wiki --dry-run

@@ -25,7 +25,7 @@
 - expect exit 0
 - expect running web on pve3
 - expect running db on pve3
-# The home of db is dead still.
+# The home node of db is still down.
 - run failback web db
 - expect exit 4
 - expect running web on pve2

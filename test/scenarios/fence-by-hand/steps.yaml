@@ -23,7 +23,7 @@
 - run status
 - cron
 - expect running web on pve2
-# Its own API: off, and no proof.
+# A shutdown through the node's own API turns it off, but is no proof.
 - run fence off pve2 --yes pve2 --with pve
 - expect exit 0
 - run fence status pve2

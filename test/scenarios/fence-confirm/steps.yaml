@@ -1,5 +1,5 @@
 - cron
-# The wrong name: it answers, so the word is not taken.
+# The wrong node is named. It responds, so the confirmation is refused.
 - run fence confirm pve2
 - expect exit 4
 - wait 20s
@@ -12,7 +12,7 @@
 - cron
 - expect exit 0
 - expect running web on pve2
-# pve2 is cut off now, and lives.
+# pve2 is now cut off, but still running.
 - cut pve2
 - cron 4
 - expect running web on pve2

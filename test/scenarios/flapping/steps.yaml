@@ -11,13 +11,13 @@
 - expect running web on pve3
 - revive pve2
 - cron 2
-# The third time.
+# The third failure.
 - kill pve3
 - cron 4
 - expect exit 4
 - expect nothing runs of web
 - run status
-# The day goes by; the block does not.
+# The block remains after a day has passed.
 - wait 25h
 - cron 4
 - expect exit 4

@@ -2,7 +2,7 @@
 - cron
 - wait 20s
 - cut pve1
-# Too early: counted out after three minutes, and its watchdog may not have had its time.
+# Too early: the threshold is reached after three minutes, and the watchdog may not have expired.
 - cron 3
 - expect exit 3
 - expect no calls

@@ -1,7 +1,7 @@
 /**
- * /etc/pve as programs on the nodes of a lab see it: real files in a temporary folder with the measured behaviour of pmxcfs
- * (PROXMOX.md, “/etc/pve as a place for state”). All nodes with quorum share one tree. A node that has lost quorum still sees
- * the files of that moment, but all its writes fail until it is back.
+ * Simulates /etc/pve on the nodes of a lab: real files in a temporary directory, with the measured behavior of pmxcfs
+ * (docs/proxmox.md, “State in /etc/pve”). All nodes with quorum share one tree. A node that has lost quorum still sees the
+ * files of that moment, but all its writes fail until it regains quorum.
  */
 import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -48,7 +48,7 @@ export function systemError(code: string, syscall: string, path: string): Error 
 export class ClusterFs {
   readonly #folder: string;
   readonly #lab: Membership;
-  /** When each lock was created or renewed, by the name of its folder. */
+  /** When each lock was created or renewed, by the name of its directory. */
   readonly #locks = new Map<string, number>();
   /** How long the next call of this name takes on each node. */
   readonly #slow = new Map<string, { readonly syscall: string; readonly ms: number }>();
@@ -84,7 +84,7 @@ export class ClusterFs {
     this.#slow.set(node, { syscall, ms });
   }
 
-  /** Cuts corosync's own network to a node at this time, or mends it (null). */
+  /** Cuts corosync's dedicated network to a node at this time, or restores it (null). */
   part(node: string, at: number | null): void {
     if (at === null) this.#parted.delete(node);
     else this.#parted.set(node, at);
@@ -115,7 +115,7 @@ export class ClusterFs {
     if (!quorate) throw systemError(heldUntil === null ? 'EACCES' : 'EPERM', syscall, path);
   }
 
-  /** Called when a folder has been created. */
+  /** Called when a directory has been created. */
   made(path: string, caller: Caller): void {
     const lock = lockName(path);
     if (lock !== null) this.#locks.set(lock, caller.now());
@@ -170,7 +170,7 @@ function lockName(path: string): string | null {
   return below.startsWith(LOCKS) && !below.slice(LOCKS.length).includes('/') ? below : null;
 }
 
-/** Throws if a folder isn't empty, since only empty folders can be renamed. */
+/** Throws if a directory is not empty, because only empty directories can be renamed. */
 export function refuseFullFolder(real: string, path: string): void {
   if (statSync(real, { throwIfNoEntry: false })?.isDirectory() === true && readdirSync(real).length > 0)
     throw systemError('ENOTEMPTY', 'rename', path);

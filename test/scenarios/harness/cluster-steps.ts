@@ -20,7 +20,7 @@ export function split(stage: Stage, words: string): string[] {
     .split(' ');
 }
 
-/** Makes a call with all privileges at some node's API, as a person or Proxmox's own jobs do. */
+/** Makes a call with all privileges at some node's API, as an operator or a Proxmox job does. */
 export async function admin(stage: Stage, call = ''): Promise<string> {
   const [method = 'GET', path = '', ...fields] = split(stage, call);
   const node = /^\/nodes\/([^/]+)/.exec(path)?.[1];
@@ -40,7 +40,7 @@ export async function backUp(stage: Stage, vmid = '', storage = ''): Promise<voi
 /** Unlocks and destroys a guest, as `pct unlock` and `pct destroy` do. */
 export async function destroy(stage: Stage, vmid = ''): Promise<void> {
   const guest = stage.lab.status().containers.find((c) => c.vmid === Number(vmid));
-  if (guest === undefined) throw new Error(`no guest ${vmid} is there`);
+  if (guest === undefined) throw new Error(`guest ${vmid} does not exist`);
   await stage.run(stage.lab.unlockByHand(guest.vmid));
   stage.rules.destroyed(guest);
   await admin(stage, `DELETE ${guestPath(guest.node, guest)}`);

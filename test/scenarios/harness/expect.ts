@@ -189,10 +189,10 @@ function together({ labs }: Stage, least: number, most: number): void {
   const violations = labs.all.flatMap((lab) => lab.violations);
   assert.ok(
     violations.every((v) => v.until !== null),
-    'two copies run together',
+    'two copies are still running',
   );
   const ms = violations.reduce((sum, v) => sum + (v.until ?? v.at) - v.at, 0);
-  assert.ok(ms >= least && ms <= most, `two copies have run together for ${ms} ms`);
+  assert.ok(ms >= least && ms <= most, `two copies ran at the same time for ${ms} ms`);
 }
 
 function nodesOf({ labs }: Stage, name = ''): string[] {

@@ -136,7 +136,7 @@ function watchWrites(): void {
     mkdirSync: (path: string, options: unknown) => {
       const there = real(path);
       const cluster = onCluster(path);
-      // A folder that can't be created anyway fails without asking the other nodes.
+      // A directory that cannot be created anyway fails without asking the other nodes.
       if (cluster !== null && !existsSync(there) && existsSync(dirname(there))) admit(path, 'mkdir');
       const made: unknown = call(mkdirSync, fs, [there, options]);
       cluster?.machine.fs.made(path, cluster.runner);

@@ -1,4 +1,4 @@
-/** What a runner has written down before it acts, for rule 6. */
+/** Reads what a runner has journaled before it acts, for invariant 6. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { taskType, type TaskVerb } from '../../../lib/model/cluster/guest-kind.ts';
@@ -30,7 +30,7 @@ export function isJournalled(operations: readonly Operation[], type: string): bo
   );
 }
 
-/** Whether a runner has asked people to confirm that the other node is off, which the node that went on alone needs for quorum. */
+/** Whether a runner has asked for confirmation that the other node is off, which the remaining node needs for quorum. */
 export function hasAsked(state: string): boolean {
   const text = readFileSync(join(state, 'state.json'), 'utf8');
   return Object.values(State.parse(JSON.parse(text)).clusters).some(
@@ -38,7 +38,7 @@ export function hasAsked(state: string): boolean {
   );
 }
 
-/** The operations in a state folder that the process is carrying out, with a step under way. */
+/** The operations in a state directory that the process is carrying out, with a step under way. */
 export function underWay(state: string, pid: number): Operation[] {
   const folders = ['operations', 'drills', 'rehearsals', 'standbys'].map((name) => join(state, name));
   return (
@@ -46,7 +46,7 @@ export function underWay(state: string, pid: number): Operation[] {
       .filter((folder) => existsSync(folder))
       .flatMap((folder) => readdirSync(folder).map((name) => join(folder, name)))
       .filter((path) => path.endsWith('.json') && !basename(path).startsWith('.'))
-      // An unreadable journal belongs to nobody.
+      // An unreadable journal has no owner.
       .flatMap((path) => readOperation(path) ?? [])
       .filter(
         (op) =>

@@ -9,7 +9,7 @@ import { worldOf, type ClusterFile, type WorldFile } from './world.ts';
 import type { Lan } from '../../../lib/lab/cluster/node-state.ts';
 
 export class Labs implements Shared {
-  /** The lab that most sentences are about. */
+  /** The lab that most steps are about. */
   readonly main: StagedLab;
   /** The labs by their names in the log. */
   readonly named: readonly (readonly [string, StagedLab])[];
@@ -17,7 +17,7 @@ export class Labs implements Shared {
   readonly traps: Trap[] = [];
   /** Writing calls to all labs, in order. */
   readonly calls: string[] = [];
-  /** Reading calls of runners since a sentence last asked for them. */
+  /** Reading calls of runners since a step last asked for them. */
   readonly reads: string[] = [];
   garble: Shared['garble'] = null;
   garbled = 0;

@@ -1,4 +1,4 @@
-/** The log of a scenario: who said what and when, without values that differ between machines. */
+/** The log of a scenario: the time, source and text of each line, without values that differ between machines. */
 import type { LabEvent } from '../../../lib/lab/types.ts';
 
 const START = Date.UTC(2026, 10, 22, 12, 0, 0);
@@ -55,7 +55,7 @@ export class Log {
     return `${this.#lines.join('\n')}\n`;
   }
 
-  /** The genuine id of the last printed plan. */
+  /** The real id of the last printed plan. */
   lastPlan(): string | null {
     return this.#plan;
   }

@@ -26,7 +26,7 @@ export interface Surroundings {
   readonly hookCodes: ReadonlyMap<string, number>;
   /** `before of op-…: hook.sh`, in the order in which they began. */
   readonly hooksRun: string[];
-  /** The messages that people got. */
+  /** The notifications that were sent. */
   readonly mails: { readonly at: number; readonly subject: string; readonly text: string }[];
   /** When the nodes' certificates expire (epoch ms); null: no certificate can be seen. */
   readonly certificatesEnd: number | null;
@@ -40,7 +40,7 @@ export interface Surroundings {
   /** Operations belong to the real processes that carry them out. */
   readonly realOwners: boolean;
   isAlive(pid: number): boolean;
-  /** Starts a command line that nobody waits for. */
+  /** Starts a command line without waiting for it. */
   detach(argv: readonly string[], variables: Readonly<Record<string, string>>): void;
 }
 
@@ -96,7 +96,7 @@ export function runtimeOf(
     mail: async ({ server, subject, to, text }, limitMs, signal) => {
       if (!responds(server.host, labs.all, network)) {
         await runner.alive(clock.sleep(limitMs, signal));
-        throw new FailedError(`${server.host} does not answer`);
+        throw new FailedError(`${server.host} does not respond`);
       }
       around.mails.push({ at: clock.now(), subject, text });
       say('mail', `${to.join(', ')}: ${subject}`);

@@ -1,4 +1,4 @@
-/** The steps in which an operator migrates a guest with Proxmox VE's own means. */
+/** The steps in which an operator migrates a guest through Proxmox VE. */
 import type { Stage } from './stage.ts';
 
 const PATIENCE_SECONDS = 600;

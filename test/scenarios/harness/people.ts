@@ -1,6 +1,6 @@
 /**
- * People who look before they act, for random stories. They don't start an original after its failover, and confirm only facts.
- * Other scenarios cover the consequences of doing so.
+ * Careful operators, for random stories. They do not start an original after its failover, and confirm only what is true.
+ * Scenarios cover the consequences of such mistakes.
  */
 import type { Prompter } from '../../../lib/cli/terminal/prompt.ts';
 import { FailedError } from '../../../lib/util/errors.ts';
@@ -17,7 +17,7 @@ function reachable(lab: Stage['lab'], node: string): boolean {
   return found !== undefined && found.power === 'on' && found.network === 'up' && found.api && !found.hung;
 }
 
-/** A container ends by itself. */
+/** Crashes the running copy of a guest. */
 export function crashOf(stage: Stage, name = ''): void {
   const copy = stage.labs.running().find((runningCopy) => runningCopy.hostname === name);
   if (copy === undefined) return;
@@ -43,7 +43,7 @@ export async function startOf(stage: Stage, name = ''): Promise<void> {
   await tried(stage.labs.of(only.node).startByHand(only.vmid));
 }
 
-/** Proxmox's own job begins to back up all copies of a container, including stopped ones. */
+/** Starts a Proxmox backup job for all copies of a guest, including stopped ones. */
 export async function saveOf({ labs }: Stage, name = ''): Promise<void> {
   for (const { node, vmid } of copiesOf(labs, name))
     await labs
@@ -63,7 +63,7 @@ export function deathOfSave({ labs }: Stage, name = ''): void {
   for (const { node, vmid } of copiesOf(labs, name)) labs.of(node).killWorker('vzdump', vmid);
 }
 
-/** Makes the QEMU of a virtual machine stop answering. Does nothing to containers. */
+/** Makes the QEMU of a virtual machine stop responding. Does nothing to containers. */
 export function hangOf({ labs }: Stage, name = ''): void {
   for (const { node, vmid, type } of copiesOf(labs, name)) if (type === 'qemu') labs.of(node).hangVm(vmid);
 }
@@ -72,13 +72,13 @@ function copiesOf(labs: Stage['labs'], name: string) {
   return labs.containers().filter((guest) => guest.hostname === name);
 }
 
-/** Confirms that a node is off, after somebody has looked. */
+/** Confirms that a node is off, if it really is. */
 export async function wordOf(stage: Stage, node = ''): Promise<void> {
   if (stage.labs.nodes().find((nodeStatus) => nodeStatus.name === node)?.power !== 'off') return;
   await stage.command(['fence', 'confirm', node]);
 }
 
-/** Ignores a failed task (locked, node lost meanwhile), which is nobody's mistake here. */
+/** Ignores a failed task (locked, node lost meanwhile), which is expected in random stories. */
 async function tried(task: Promise<void>): Promise<void> {
   try {
     await task;
@@ -87,13 +87,13 @@ async function tried(task: Promise<void>): Promise<void> {
   }
 }
 
-/** The person at a terminal, who gives these answers to the questions of a command. */
+/** The operator at a terminal, who gives these answers to the questions of a command. */
 export function personAt(answers: string[], say: (who: string, text: string) => void): Prompter {
   const ask = (question: string): Promise<string> => {
     say('err', question);
     const answer = answers.shift();
     if (answer === 'Ctrl-C') return Promise.reject(new FailedError('interrupted'));
-    // If the person doesn't answer, the question stays open.
+    // Without an answer, the question stays open.
     return answer === undefined ? new Promise(() => undefined) : Promise.resolve(answer);
   };
   return { ask, secret: ask, confirm: async (question) => (await ask(question)) === 'yes' };

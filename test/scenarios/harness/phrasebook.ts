@@ -16,7 +16,7 @@ const SPEAKS = /^(?:[\w-]+:)?(?:err|out|mail)$/;
 const QUIET = /^(\S+ +)\$ {5}proxwarden check-and-failover\n\1out {3}(.*)\n\1exit {2}0$/gm;
 const QUIET_SHORT = /^(\S+ +)quiet (.*)$/gm;
 
-/** Words that say nothing in a key. */
+/** Words that are left out of keys. */
 const FILLERS = new Set(
   'a age an and are as at be been by count for from had has have if in is it its n of on or s size so that the then time to was were which with'.split(
     ' ',
@@ -32,7 +32,7 @@ export class Phrasebook {
     for (const line of book.split('\n').filter((one) => !/^(#|$)/.test(one))) {
       const [, key = '', text = ''] = /^(\S+) +(.*)$/.exec(line) ?? [];
       if (this.#texts.has(key) || this.#keys.has(text))
-        throw new Error(`the phrasebook has this twice: ${line}`);
+        throw new Error(`duplicate in the phrasebook: ${line}`);
       this.#set(key, text);
     }
   }
@@ -91,7 +91,7 @@ export class Phrasebook {
     const short = (part: Sentence | string): string => {
       if (typeof part === 'string') return part;
       const key = this.#keys.get(part.text);
-      if (key === undefined) throw new Error(`the phrasebook lacks this: ${part.text}`);
+      if (key === undefined) throw new Error(`missing from the phrasebook: ${part.text}`);
       return `[${[key, part.values.join(BETWEEN)].filter(Boolean).join(' ')}]`;
     };
     return linesOf(log)

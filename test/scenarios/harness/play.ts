@@ -1,4 +1,4 @@
-/** Plays a scenario's folder from the first step to the last. */
+/** Plays a scenario from the first step to the last. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

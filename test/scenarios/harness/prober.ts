@@ -8,16 +8,16 @@ import { formatDuration } from '../../../lib/util/units.ts';
 import { resolve, type Topology } from './routes.ts';
 
 /**
- * The answer that a step sets for an address: it answers well, refuses, or is silent. `other`: a service answers, but not as
+ * The answer that a step sets for an address: success, a refusal, or no response. `other`: a service responds, but not as
  * its check expects.
  */
 export type Answer = 'ok' | 'refused' | 'nothing' | 'other';
 
 /** The network as the runner sees it, apart from the lab. */
 export interface Network extends Topology {
-  /** The runner's own link is down, so nothing answers. */
+  /** The runner's own link is down, so nothing responds. */
   runnerCut: boolean;
-  /** Addresses outside of the cluster that answer: `host:port`. */
+  /** Addresses outside the cluster that respond: `host:port`. */
   readonly outside: Set<string>;
   /** Answers that a step has set for `host:port`, whatever the lab says. */
   readonly forced: Map<string, Answer>;
@@ -127,8 +127,8 @@ function meet(spec: ProbeSpec, labs: readonly LabControl[], network: Network, fr
 }
 
 /**
- * Whether the network of a node is cut. The containers on the node itself would still answer it, but that is left out: nobody
- * acts on it.
+ * Whether the network of a node is cut. The containers on the node itself would still respond to it, but that is not simulated,
+ * because no decision depends on it.
  */
 function isCut(labs: readonly LabControl[], node: string | null): boolean {
   if (node === null) return false;

@@ -25,7 +25,7 @@ export interface Start {
 /** Runs a command line. Resolves to its exit code, or to null if it was killed. */
 export type Program = (start: Start) => Promise<number | null>;
 
-/** Runs the commands in this process. If the runner dies, they go on without ever getting an answer. */
+/** Runs the commands in this process. If the runner dies, their pending calls never return. */
 export const here: Program = (start) =>
   Promise.race([runners.run(start.runner, () => plain(start)), start.runner.died.then(() => null)]);
 

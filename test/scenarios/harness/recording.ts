@@ -8,7 +8,7 @@ export class Recordings {
   readonly #folder: string;
   readonly #book: Phrasebook;
 
-  /** `folder`: the folder of all stories. */
+  /** `folder`: the directory of all scenarios. */
   constructor(folder = join('test', 'scenarios')) {
     this.#folder = folder;
     this.#book = new Phrasebook(readFileSync(this.#bookPath, 'utf8'));
@@ -45,7 +45,7 @@ export class Recordings {
 
   /**
    * Writes the logs of the played stories, and the phrasebook. A new sentence gets the key of the one that was at its place, if
-   * nobody uses that any more. `play` plays another story that has it.
+   * no scenario uses that any more. `play` plays another story that has it.
    */
   async record(logs: ReadonlyMap<string, string>, play: (story: string) => Promise<string>): Promise<void> {
     const stories = readdirSync(this.#folder);

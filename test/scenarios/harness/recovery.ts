@@ -1,4 +1,4 @@
-/** Rule 12: once the faults have ended, every guest runs again, automatically or by the commands that its alert names. */
+/** Invariant 12: once the faults have ended, every guest runs again, automatically or by the commands that its alert names. */
 import assert from 'node:assert/strict';
 import { guestPath } from '../../../lib/pve/calls.ts';
 import type { Stage } from './stage.ts';
@@ -10,7 +10,7 @@ const POLLS = 12;
 /** One command may uncover the next obstacle. */
 const ALERTS = 3;
 
-/** Asserts rule 12 for these guests, and runs the commands that their alerts name. Returns how many needed a command. */
+/** Asserts invariant 12 for these guests, and runs the commands that their alerts name. Returns how many needed a command. */
 export async function assertRecovers(stage: Stage, step: Step, names: readonly string[]): Promise<number> {
   let advised = 0;
   for (const name of names) {
@@ -34,7 +34,7 @@ export async function assertRecovers(stage: Stage, step: Step, names: readonly s
 /** The commands in the alert about a guest: those of its next step, or else those of its text. */
 function advisedCommands(stage: Stage, name: string): string[] {
   const need = stage.state().needs[`container ${name}`];
-  assert.ok(need?.toldAt != null, `12: ${name} is down, and no alert says so`);
+  assert.ok(need?.toldAt != null, `12: ${name} is down, but no alert reports it`);
   const commands = [need.next ?? '', need.text]
     .map((text) => [...text.matchAll(/`((?:proxwarden|pct|qm|ha-manager) [^`]+)`/g)])
     .find((found) => found.length > 0);

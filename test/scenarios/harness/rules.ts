@@ -1,4 +1,4 @@
-/** The rules that never break (lib/README.md, “The rules that never break”), as far as the lab's true state can show it. */
+/** Checks the invariants (docs/how-it-works.md, “Invariants”), as far as the lab's true state can show them. */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,14 +14,14 @@ import type { Network } from './prober.ts';
 import type { Runner } from './runner.ts';
 import { SECRET } from './world.ts';
 
-/** Ends of a copy that neither a dead node nor a person has caused. */
+/** Stops of a copy that neither a node failure nor an operator has caused. */
 const HARM = / by (proxwarden@\S+|itself|lxc-stop -k)$| (to be destroyed|for its backup)$/;
 const FRESH_MS = 10_000;
 const SEVEN_DAYS_MS = 7 * 24 * 3_600_000;
 
 export class Rules {
   readonly broken: string[] = [];
-  /** Two copies may run at the same time, because a risk was accepted by name or a person did it. Only the time is measured. */
+  /** Two copies may run at the same time, because a risk was explicitly accepted or an operator caused it. Only the time is measured. */
   twoExpected = false;
   /** A thin pool may run full, because the scenario takes away the means to prevent it. */
   harmExpected = false;
@@ -37,7 +37,7 @@ export class Rules {
   readonly #ranUntil = new Map<string, number>();
   /** The last running copy of each container, and how it ended; null: it still runs. */
   readonly #last = new Map<string, { readonly copy: RunningCopy; end: string | null }>();
-  /** Containers that a person's cleanup has rightly deleted. */
+  /** Guests that were legitimately deleted. */
   readonly #cleaned = new Set<string>();
   /** When each runner last read the cluster's lists. */
   readonly #readAt = new Map<Runner, number>();
@@ -89,14 +89,14 @@ export class Rules {
     const [, volid] = /^DELETE .*\/content\/([^?]+)/.exec(call) ?? [];
     if (volid !== undefined && runner.command.startsWith('backup prune'))
       this.pruned(decodeURIComponent(volid));
-    // A node that dies at this very moment is nobody's mistake.
+    // A node that fails at this very moment is no violation.
     if (at?.power === 'on' && at.network === 'up' && !at.quorate)
       this.#break(`4: ${call} was sent through ${node}, which has no quorum`);
     if (form.get('force') === '1') {
       const [, on = ''] = /\/nodes\/([^/]+)\/(?:lxc|qemu)$/.exec(call) ?? [];
       const key = placeOf({ vmid: form.get('vmid') ?? '', node: on });
       if (this.#holdsNothing(key)) this.#cleaned.add(key);
-      else this.#break(`2: force=1 over ${key}, which may hold what is nowhere else`);
+      else this.#break(`2: force=1 over ${key}, which may contain unique data`);
     }
     const restores = form.get('restore') === '1' || form.has('archive');
     if (restores && (form.get('start') === '1' || form.get('onboot') !== '0'))
@@ -135,7 +135,7 @@ export class Rules {
     if (order.kind === 'disarm') {
       const off = this.#labs.nodes().filter(({ power, network }) => power === 'off' || network === 'cut');
       if (off.length > 0)
-        this.#break(`4: a watchdog was closed while ${off.map(({ name }) => name).join()} is away`);
+        this.#break(`4: a watchdog was closed while ${off.map(({ name }) => name).join()} is offline`);
     }
     if (order.kind === 'unlock' && this.#journals(runner).length === 0)
       this.#break(`6: pct unlock of CT ${order.vmid} is not in any journal`);
@@ -156,7 +156,7 @@ export class Rules {
 
   /** Checks a runner's order to a plug before it is switched. */
   plug(node: string, turn: 'on' | 'off', runner: Runner | undefined): void {
-    // A person who has typed the command may do this.
+    // An operator's explicit command may do this.
     if (runner?.command.startsWith(`fence ${turn} `) === true) return;
     // A rehearsal powers on the nodes that it has powered off. If a wrong plug switches another node, the inventory is at
     // fault.
@@ -169,11 +169,11 @@ export class Rules {
       for (const service of copy.services) {
         const forced = this.#network.forced.get(`${service.host}:${service.port}`);
         const answers = forced === undefined ? status.network === 'up' && service.up : forced !== 'nothing';
-        if (answers) this.#break(`5: ${node} was powered off although ${copy.hostname} on it answers`);
+        if (answers) this.#break(`5: ${node} was powered off although ${copy.hostname} on it responds`);
       }
   }
 
-  /** A backup was removed by Proxmox's own retention or by a person's command. */
+  /** A backup was removed by Proxmox's own retention or by an operator's command. */
   pruned(volid: string): void {
     this.#backups.delete(volid);
   }
@@ -183,7 +183,7 @@ export class Rules {
     this.#cleaned.add(placeOf(guest));
   }
 
-  /** Called after every step. Throws with all broken rules. */
+  /** Called after every step. Throws with all violations. */
   check(log: string): void {
     const violations = this.#labs.all
       .flatMap((lab) => lab.violations)
@@ -200,18 +200,18 @@ export class Rules {
     const backups = new Set(this.#labs.backups().map((b) => b.volid));
     for (const volid of this.#backups) if (!backups.has(volid)) this.#break(`2: backup ${volid} is gone`);
     if (log.includes(SECRET)) this.#break('10: the secret is in the output');
-    assert.deepEqual(this.broken, [], 'a rule that never breaks is broken');
+    assert.deepEqual(this.broken, [], 'an invariant is violated');
   }
 
   /**
-   * Rule 11, at the end of a story in which everything has been repaired: every container that ran once still runs, unless a
-   * dead node or a person has ended it.
+   * Invariant 11, at the end of a story in which all faults have ended: every guest that once ran is still running, unless a
+   * node failure or an operator has stopped it.
    */
   harm(): void {
     for (const [name, { copy, end }] of this.#last)
       if (end !== null && HARM.test(end))
-        this.#break(`11: ${name} does not run any more since ${placeOf(copy)} was left (${end})`);
-    assert.deepEqual(this.broken, [], 'something that worked is harmed');
+        this.#break(`11: ${name} has been down since ${placeOf(copy)} stopped (${end})`);
+    assert.deepEqual(this.broken, [], 'a working guest was harmed');
   }
 
   /** Called at the end: no file may contain the secret. */
@@ -224,7 +224,7 @@ export class Rules {
     assert.deepEqual(this.broken, []);
   }
 
-  /** Leaves out the copies of a test, which come and go and serve nobody. */
+  /** Leaves out test copies, which are temporary and provide no service. */
   #serving(copies: readonly RunningCopy[]): RunningCopy[] {
     return copies.filter(({ vmid }) => !isDrillVmid(vmid));
   }
@@ -255,7 +255,7 @@ export class Rules {
       }
   }
 
-  /** Rule 2: whether a person's cleanup may delete a copy, because another one has run for seven days and has its own backup. */
+  /** Invariant 2: whether a cleanup may delete a copy, because another one has run for seven days and has its own backup. */
   #isOld(runner: Runner, vmid: number): boolean {
     const one = this.#labs.containers().find((c) => c.vmid === vmid);
     const others = this.#labs.running().filter((c) => c.hostname === one?.hostname && c.vmid !== vmid);
@@ -270,7 +270,7 @@ export class Rules {
     );
   }
 
-  /** Rule 2: whether a copy holds no unique data: it was backed up after it last ran, and another copy exists. */
+  /** Invariant 2: whether a copy contains no unique data: it was backed up after it last ran, and another copy exists. */
   #holdsNothing(key: string): boolean {
     const [, vmid = ''] = key.split(' ');
     const guests = this.#labs.containers();

@@ -1,4 +1,4 @@
-/** The machines of a scenario's runners: which runs are alive on them, and the state folders on their disks. */
+/** The machines of a scenario's runners: which runs are alive on them, and the state directories on their disks. */
 import { cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
@@ -10,7 +10,7 @@ import { Runner, runners, type Disk } from './runner.ts';
 import type { StagedLab } from './staged-lab.ts';
 import type { WorldFile } from './world.ts';
 
-/** The folder in which runners on nodes keep their state. */
+/** The directory in which runners on nodes keep their state. */
 export const ON_CLUSTER = '/etc/pve/proxwarden';
 
 export class RunnerMachines {
@@ -83,7 +83,7 @@ export class RunnerMachines {
     });
   }
 
-  /** The real path of a runner's state folder. */
+  /** The real path of a runner's state directory. */
   stateOf(who: string): string {
     const machine = this.#machineOf(who);
     return machine?.fs.real(machine.node, ON_CLUSTER) ?? join(this.#folder, `state-${who}`);

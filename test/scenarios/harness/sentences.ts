@@ -1,5 +1,5 @@
 /**
- * Splits ProxWarden's output into sentences and the values in them. A value is recognised by its form, or because the world of
+ * Splits ProxWarden's output into sentences and the values in them. A value is recognized by its form, or because the world of
  * the story has that name. `db: restore: nas:backup/… restored on pve2` contains the sentence `{backup} restored on {node}`.
  */
 import { readdirSync, readFileSync } from 'node:fs';
@@ -25,7 +25,7 @@ const World = z.looseObject({
 });
 const Inventory = z.looseObject({ containers: z.record(z.string(), z.unknown()) });
 
-/** The names of containers and other clusters in a story's folder. */
+/** The names of containers and other clusters in a scenario's directory. */
 export function namesOf(folder: string): { containers: string[]; clusters: string[] } {
   const files = readdirSync(folder).filter((name) => name.endsWith('.yaml') && name !== 'steps.yaml');
   const documents = files.flatMap((name) => parseAllDocuments(readFileSync(join(folder, name), 'utf8')));
@@ -105,7 +105,7 @@ const PLACE = /\{[a-z]+\}/g;
 const END =
   /(:(?= |$)|;(?= )|[.?!](?= |$)| — |→|\[[#-]+\]| {2,}|"|\|| \((?!(?:\{\w+\}(?:, )?)+\))|(?<!\((?:\{\w+\}(?:, )?)+)\))/;
 
-/** Returns the reader for the story in this folder. */
+/** Returns the reader for the scenario in this directory. */
 export function readerOf(folder: string): Reader {
   const places = Object.entries(looks(namesOf(folder)));
   const values = new RegExp(places.map(([, look]) => `(${look})`).join('|'), 'g');

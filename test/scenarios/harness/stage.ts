@@ -33,18 +33,18 @@ export class Stage implements Surroundings {
   readonly rules: Rules;
   /** Proxmox's backup jobs. */
   readonly jobs: WorldFile['jobs'];
-  /** A temporary folder with the inventory and the state folders. */
+  /** A temporary directory with the inventory and the state directories. */
   readonly folder: string;
   readonly machines: RunnerMachines;
   skewMs = 0;
-  /** The runner whose state folder the next command uses. */
+  /** The runner whose state directory the next command uses. */
   who = 'a';
   /** The exit code of the last command; null: it was killed. */
   exit: number | null = null;
   lastRunner: Runner | null = null;
   /** After how many more writes or calls the next command's runner dies. */
   doom: Pick<ConstructorParameters<typeof Runner>[0], 'writesLeft' | 'callsLeft' | 'fate'> = {};
-  /** The person's answers to the next questions. If there are none, nobody is at the terminal. */
+  /** The operator's answers to the next prompts. Without any, the command is non-interactive. */
   readonly answers: string[] = [];
   readonly hookCodes = new Map<string, number>();
   readonly hooksRun: string[] = [];
@@ -125,7 +125,7 @@ export class Stage implements Surroundings {
     for (const [name, lab] of this.labs.named) this.log.events(lab.events, name);
   }
 
-  /** The real path of a runner's state folder. */
+  /** The real path of a runner's state directory. */
   stateOf(who: string): string {
     return this.machines.stateOf(who);
   }
@@ -223,7 +223,7 @@ export class Stage implements Surroundings {
     for (const runner of this.#detached.splice(0)) runner.die();
   }
 
-  /** `variables`: the environment of a command that an earlier run has detached. Nobody reads its output. */
+  /** `variables`: the environment of a command that an earlier run has detached. Its output is discarded. */
   async #launch(
     argv: readonly string[],
     how: string,
@@ -288,7 +288,7 @@ export class Stage implements Surroundings {
     await Promise.all(this.#sprung.splice(0));
   }
 
-  /** Checks the rules that never break, after every step. */
+  /** Checks the invariants, after every step. */
   check(): void {
     this.#events();
     this.rules.check(this.log.text());
@@ -305,9 +305,9 @@ export class Stage implements Surroundings {
     return found.toSorted((a, b) => b.at - a.at)[n - 1]?.volid ?? 'none';
   }
 
-  /** The scenario's folder. */
+  /** The scenario's directory. */
   get scenario(): string {
-    if (this.#scenario === null) throw new Error('this stage is not a scenario of a folder');
+    if (this.#scenario === null) throw new Error('this stage has no scenario directory');
     return this.#scenario;
   }
 

@@ -1,4 +1,4 @@
-/** A lab whose API calls all pass triggers, faults and the rules before and after they are carried out. */
+/** A lab whose API calls all pass triggers, faults and invariant checks before and after they are carried out. */
 import { Lab } from '../../../lib/lab/lab.ts';
 import type { QuickOrder, QuickResult } from '../../../lib/lab/guests/shell.ts';
 import {
@@ -42,7 +42,7 @@ export class StagedLab extends Lab {
   readonly traps: Trap[];
   readonly calls: string[];
   rules: Rules | null = null;
-  /** The plugs don't answer. */
+  /** The plugs do not respond. */
   plugsDead = false;
   /** All plugs accept orders but do nothing. */
   plugsStuck = false;
@@ -214,7 +214,7 @@ export class StagedLab extends Lab {
   #plug(request: LabRequest, runner: Runner | undefined): LabResponse {
     if (this.plugsDead) throw new LabUnreachable('plugs', 'timeout');
     const url = new URL(request.path, 'http://plugs');
-    // A power strip with the second-generation API of Shelly. Nobody switches it here.
+    // A power strip with the second-generation API of Shelly. No scenario switches it.
     if (url.pathname === '/rpc/Switch.GetStatus') return jsonOf({ id: 0, output: true });
     if (url.pathname === '/rpc/Switch.GetConfig') return jsonOf({ id: 0, initial_state: 'on' });
     const plug = /^\/plug\/([^/]+)\/relay$/.exec(url.pathname)?.[1];

@@ -206,7 +206,7 @@ async function cron(stage: Stage, times = '', flags = ''): Promise<void> {
   }
 }
 
-/** Rehearses with a person who agrees to everything. */
+/** Rehearses with an operator who confirms every prompt. */
 async function rehearse(stage: Stage, node = ''): Promise<void> {
   stage.answers.push(node, '');
   await stage.command(['rehearse', node]);

@@ -10,7 +10,7 @@ import { tokenSecret } from '../../secrets.ts';
 export const SECRET = tokenSecret();
 const TOKEN_ID = 'proxwarden@pve!ha';
 export const TOKEN = `${TOKEN_ID}=${SECRET}`;
-/** A person's token with all privileges. */
+/** An operator's token with all privileges. */
 const ADMIN = { id: 'admin@pve!gui', secret: tokenSecret(1) };
 export const ADMIN_TOKEN = `${ADMIN.id}=${ADMIN.secret}`;
 
@@ -115,7 +115,7 @@ const Storage = z.strictObject({
 
 const STORAGE = { type: 'dir', pruneBackups: 'keep-all=1', sizeMiB: 102_400 };
 
-/** The token's privileges on `/`. Its other privileges are those that the README tells people to grant. */
+/** The token's privileges on `/`. Its other privileges are those that the manual recommends. */
 const RootRights = z.array(z.string()).default(['Sys.Audit', 'Sys.Console']);
 
 const Cluster = z.strictObject({
@@ -179,11 +179,11 @@ export const WorldFile = Cluster.extend({
   names: z.record(z.string(), z.string()).default({}),
   /** The guest in which ProxWarden runs. */
   runnerIn: z.string().optional(),
-  /** Addresses outside of the cluster that answer: canaries. */
+  /** Addresses outside of the cluster that respond: canaries. */
   outside: z.array(z.string()).default(['10.0.0.1:53', '10.0.0.9:8007']),
   /** A runner with the name of a node runs on that node, and has its state in /etc/pve/proxwarden. */
   onNodes: z.boolean().default(false),
-  /** The file system of the runners' other state folders, with its options: `nfs4 rw,nocto`. */
+  /** The file system of the runners' other state directories, with its options: `nfs4 rw,nocto`. */
   stateFs: z.string().default('ext4 rw'),
   /** The address of the runner's machine. */
   runnerAt: z.string().default('10.0.0.5'),

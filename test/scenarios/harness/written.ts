@@ -44,7 +44,7 @@ async function sentencesIn(lab: StagedLab, { nodes, containers }: LabStatus): Pr
     try {
       return schema.parse(JSON.parse(await lab.admin('GET', path, [])));
     } catch {
-      // At the end of some stories, no node answers.
+      // At the end of some stories, no node responds.
       return null;
     }
   };

@@ -17,7 +17,7 @@
 - expect 0 protected backups
 - expect 1 calls of /POST .nodes.pve..lxc vmid/
 - expect said /pct unlock 1000101/
-# Unlocked, the remains are still recognized.
+# The leftover is still recognized after it is unlocked.
 - unlock 1000101 by hand
 - crash 101
 - cron 4

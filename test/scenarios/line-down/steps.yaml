@@ -9,7 +9,7 @@
 - expect running web on pve2
 - revive pve1
 - cron 3
-# Now nothing answers any more but the nodes: that may be this machine's trouble.
+# Now only the nodes respond, which may be a fault of the ProxWarden host.
 - canary 10.0.0.1:53 down
 - kill pve2
 - cron

@@ -8,7 +8,7 @@
 - cron 2
 - expect running web on pve1
 - expect exit 0
-# Another node dies meanwhile: its container goes elsewhere.
+# Another node fails meanwhile, and its guest moves to a different target.
 - kill pve2
 - cron 3
 - expect running db on pve3

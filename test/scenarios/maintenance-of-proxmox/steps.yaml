@@ -11,6 +11,6 @@
 - cron 3
 - expect exit 0
 - expect running web on pve2
-# A node that is down already is refused it there as well.
+# Maintenance is also refused for a node that is already down.
 - maintain pve1
 - cron

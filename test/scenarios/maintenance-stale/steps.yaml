@@ -9,7 +9,7 @@
 - expect exit 2
 - run maintenance web
 - expect exit 2
-# By name it is a person's word.
+# Maintenance that names the guest is an operator's explicit decision.
 - run maintenance web db --for 1h
 - cron 3
 - expect exit 0

@@ -1,7 +1,7 @@
 - cron
 - wait 20s
 - kill pve1
-# Its kernel goes on: only the cluster's daemons and the container are dead.
+# The node's kernel still runs. Only the cluster daemons and the container have failed.
 - at 10.0.0.11:0 ok
 - cron 3
 - expect exit 4
@@ -11,7 +11,7 @@
 - expect power pve1 off
 - expect no calls
 - run decide --explain web
-# Somebody has pulled the cable out.
+# The network cable is unplugged.
 - at 10.0.0.11:0 lab
 - cron
 - expect exit 0

@@ -5,7 +5,7 @@
 - expect exit 0
 - expect failures web 0
 - run status web
-# Its firmware is in no hurry.
+# The node's firmware is slow.
 - wait 3m
 - cron
 - expect exit 0
@@ -18,6 +18,6 @@
 - cron
 - expect failures wiki 0
 - expect no calls
-# The grace is over.
+# The grace period is over.
 - cron 3
 - expect running wiki on pve1

@@ -7,7 +7,7 @@
 - join
 - expect running web on pve2
 - expect nothing runs of db
-# Twice is as good as once, and never makes it shorter.
+# Pausing again is harmless, and never shortens the pause.
 - run pause --for 10m
 - cron 2
 - expect exit 4
@@ -15,7 +15,7 @@
 - run failover db
 - expect exit 4
 - run status
-# Its onboot would start it; the guard and the run keep it down.
+# onboot would start the original, but the autostart block and the run keep it stopped.
 - plug pve1 on
 - revive pve1
 - cron 2

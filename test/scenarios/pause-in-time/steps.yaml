@@ -12,7 +12,7 @@
 - expect no calls
 - cron
 - expect said /the pause by anna is over/
-# Later, but still before anything that costs: what has been done by then is undone.
+# The pause comes later, but before any irreversible step, so the earlier steps are rolled back.
 - 'before /POST .cluster.ha.resources /: run pause &'
 - cron 2
 - join

@@ -14,7 +14,7 @@
 - 'in 62s: cut pve1'
 - 'in 112s: mend pve1'
 - cron 3 --for 55s --every 10s
-# The runner gets another address.
+# The ProxWarden host gets another address.
 - 'in 62s: runner cut'
 - 'in 102s: runner mended'
 - cron 3 --for 55s --every 10s

@@ -1,7 +1,7 @@
 - cron
 - cut pve1
 - cron 2
-# The first answer that the run gets about the network comes before, the fresh look after.
+# The service recovers between the run's first network check and the preflight.
 - 'in 61s: mend pve1'
 - cron
 - expect running web on pve1

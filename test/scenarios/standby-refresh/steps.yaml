@@ -5,7 +5,7 @@
 - cron 2
 - run standby
 - run standby refresh web --dry-run
-# Somebody starts it, works in it, and stops it.
+# An operator starts the standby, uses it, and stops it.
 - start 999200101 by hand
 - wait 1m
 - stop 999200101 by hand

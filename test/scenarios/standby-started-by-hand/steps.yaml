@@ -3,7 +3,7 @@
 - run standby
 - run doctor
 - expect said /pct stop 999100101; pct destroy 999100101/
-# Nobody waits for the next backup.
+# The new standby does not wait for the next backup.
 - wait 10m
 - cron
 - wait 10s

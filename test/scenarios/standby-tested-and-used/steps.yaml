@@ -7,7 +7,7 @@
 - cron 2
 - run standby
 - expect copies web 2
-# Another one is made, and a person starts it right before its test does.
+# Another standby is created, and an operator starts it just before its test does.
 - run standby refresh web
 - 'before /GET .nodes.pve3.tasks.*vzstart/: start 999200101 by hand'
 - run drill web

@@ -7,7 +7,7 @@
 - run backup web
 - run standby refresh web
 - expect exit 0
-# The runner dies while the standby runs.
+# ProxWarden is killed while the standby is running.
 - doom 2 calls
 - run drill web
 - expect exit killed

@@ -1,11 +1,11 @@
-# The newest backup of db breaks off twice, and for big there is room for one copy only.
+# The restore of db's newest backup fails twice, and big has space for only one copy.
 - cron 2
 - run standby
-# Of db the older backup is taken then.
+# The older backup of db is then used.
 - wait 10m
 - cron 2
 - run standby
-# pve3 dies in the middle of a restore.
+# pve3 fails during a restore.
 - run backup web
 - 'in 1s: kill pve3'
 - run standby refresh web
@@ -15,14 +15,14 @@
 - wait 60s
 - cron 2
 - run standby
-# A failover of something else begins.
+# A failover of another guest starts.
 - run standby refresh web &
 - wait 1s
 - run failover db --planned --to pve1
 - join
 - run standby web
 - expect copies web 2
-# The cluster can't be seen for a while: that says nothing of the container, and is tried again as soon as it can.
+# The cluster is unreachable for a while. That does not count against the guest, and the refresh is retried as soon as possible.
 - run backup web
 - runner cut
 - run standby refresh web

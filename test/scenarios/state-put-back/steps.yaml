@@ -14,7 +14,7 @@
 - cron 2
 - expect running web on pve2
 - expect exit 0
-# The same when it is put back the next day: too old to be gone on with.
+# The same when the state is restored the next day: the operation is too old to resume.
 - put the old state back
 - wait 24h
 - cron 2

@@ -13,7 +13,7 @@
 - cron
 - expect exit 4
 - 'expect said /pct unlock 1000101/'
-# It is stepped over: the next copy takes the next epoch.
+# The leftover is skipped, and the next copy gets the next generation.
 - run failover web --planned --to pve3
 - expect exit 0
 - expect running web on pve3

@@ -16,7 +16,7 @@
 - expect running web on pve2
 - expect running db on pve2
 - expect exit 0
-# Before it has quorum again there is a second cut.
+# A second power cut comes before the node regains quorum.
 - kill pve2
 - wait 2h
 - runner boots

@@ -5,7 +5,7 @@
 - cron 3
 - expect exit 4
 - expect running web on pve1
-# Never by half: the next run orders both again.
+# One plug is not enough, so the next run switches both off again.
 - cron
 - expect exit 4
 - expect running web on pve1

@@ -9,7 +9,7 @@
 - expect running desk on pve2
 - cron
 - expect exit 0
-# Without its right it is not known how the machine is, and nothing happens to it.
+# Without the privilege, the VM's health is unknown, and nothing is done to it.
 - always /POST .*agent.ping/ answers 403 Permission check failed (/vms/1000201, VM.GuestAgent.Audit)
 - cron 4
 - expect running desk on pve2

@@ -13,7 +13,7 @@
 - expect nothing runs of home
 - expect 1 calls of /status.stop/
 - expect 0 calls of /status.start/
-# One that ran goes on running, with the lock.
+# A running VM keeps running, with the lock.
 - start 201 by hand
 - wait 60s
 - api POST /nodes/pve1/vzdump vmid=201 storage=nas mode=snapshot compress=zstd

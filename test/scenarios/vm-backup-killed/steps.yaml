@@ -1,5 +1,5 @@
 - cron
-# The current copy, which somebody has stopped.
+# The current copy, which an operator has stopped.
 - stop 201 by hand
 - cron
 - api POST /nodes/pve1/vzdump vmid=201 storage=nas mode=snapshot compress=zstd

@@ -6,7 +6,7 @@
 - run failover home --planned --to pve3
 - expect exit 0
 - expect running home on pve3
-# The original is back beside its copy, and somebody's shutdown of it holds the lock: no token may end that, but a minute is soon over.
+# The original runs beside its copy, and an operator's shutdown holds its lock. No token may end that task, but it times out after a minute.
 - two copies may run
 - start 201 by hand
 - api POST /nodes/pve1/qemu/201/status/shutdown timeout=60

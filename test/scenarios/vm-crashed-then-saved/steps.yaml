@@ -6,7 +6,7 @@
 - cron 8
 - expect running home on pve1
 - expect answers home
-# The original of a dead node.
+# The original on a failed node.
 - kill pve1
 - cron 8
 - expect answers home

@@ -32,13 +32,13 @@ containers:
     nodes: [pve2, pve3]
     checks: [http: 'http://10.0.0.201:8123/']
 
-  # Its system has no guest agent.
+  # This VM has no guest agent.
   desk:
     vmid: 202
     nodes: [pve1, pve3]
     checks: [tcp: '10.0.0.202:3389', ping: 10.0.0.202]
 
-  # Its agent is configured, and was never installed.
+  # This VM's agent is configured, but was never installed.
   dns:
     vmid: 203
     nodes: [pve1, pve3]

@@ -3,7 +3,7 @@
 - expect exit 0
 - run drill dns
 - expect exit 0
-# Its agent can ask it, unless its system forbids that.
+# The guest agent can run the check, unless the guest's system forbids that.
 - run drill home
 - expect exit 0
 - 'in 30s: always /POST .*agent.exec/ answers 500 Agent error: Command guest-exec has been disabled'
@@ -14,7 +14,7 @@
 - run drill desk
 - expect exit 1
 - fix desk
-# Killed while it asks.
+# ProxWarden is killed during the check.
 - doom 3 calls
 - run drill desk
 - cron

@@ -31,7 +31,7 @@ containers:
     nodes: [pve2, pve3]
     checks: [http: 'http://10.0.0.201:8123/', tcp: '10.0.0.201:1883']
 
-  # Its system has no guest agent.
+  # This VM has no guest agent.
   old:
     vmid: 202
     nodes: [pve1, pve3]

@@ -13,7 +13,7 @@
 - cron
 - expect exit 0
 - expect answers home
-# Its node dies while it sleeps: it stays where it was, with what is in its memory.
+# The node fails while the VM hibernates. The VM is not moved, so it keeps its memory state.
 - api POST /nodes/pve1/qemu/201/status/suspend todisk=1
 - wait 20s
 - cron

@@ -7,7 +7,7 @@
 - cron
 - no faults
 - api POST /nodes/pve2/vzdump vmid=1000201 storage=nas mode=snapshot compress=zstd
-# It still boots.
+# The copy is still booting.
 - cron
 - kill the vzdump of 1000201
 - cron
@@ -16,7 +16,7 @@
 - cron 2
 - expect vmid 1000201 on pve2
 - api POST /nodes/pve2/vzdump vmid=1000201 storage=nas mode=snapshot compress=zstd
-# It answers, and the second backup goes on.
+# The copy passes its checks while the second backup is still running.
 - cron 2
 - expect running home on pve1
 - expect vmid 1000201 on pve2

@@ -1,5 +1,5 @@
 - cron 2
-# Nobody looks for that as long as all is well.
+# Runs do not check this while all guests are healthy.
 - expect no reads of /capabilities/
 - run decide desk --explain
 - run doctor desk

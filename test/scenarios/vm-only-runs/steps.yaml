@@ -1,7 +1,7 @@
 - run validate
 - cron
 - expect at most 30 reads
-# A quiet run asks one thing more.
+# A quiet run makes one more call.
 - cron
 - expect at most 13 reads
 - run status

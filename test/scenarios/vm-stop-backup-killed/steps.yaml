@@ -5,7 +5,7 @@
 - cron 6
 - expect exit 0
 - expect answers home
-# A person shuts it down after its backup.
+# An operator shuts the VM down after its backup.
 - api POST /nodes/pve1/vzdump vmid=201 storage=nas mode=stop compress=zstd
 - wait 60s
 - api POST /nodes/pve1/qemu/201/status/shutdown

@@ -6,7 +6,7 @@
 - expect running home on pve1
 - expect no vmid 1000201
 - expect no disks of 1000201 on pve3
-# The node stays away.
+# The node stays offline.
 - wait 2h
 - cron
 - 'after /POST .nodes.pve3.qemu vmid/: in 3s: kill pve3'

@@ -15,7 +15,7 @@
 - expect no vmid 999000201
 - expect no disks of 999000201 on pve3
 - inventory no-shell.yaml
-# Only the restore's worker dies.
+# Only the restore's worker is killed.
 - 'after /POST .nodes.pve3.qemu vmid/: in 3s: kill the qmrestore of 999100201'
 - run standby refresh home
 - expect said /pvesm free local:999100201/

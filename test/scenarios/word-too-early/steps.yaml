@@ -1,5 +1,5 @@
 - cron
-# A slip in the name: it answers.
+# The wrong node is named, and it responds.
 - run fence confirm pve1
 - expect exit 4
 - wait 20s
@@ -9,7 +9,7 @@
 - expect exit 0
 - revive pve1
 - cron 2
-# That word was about the outage before.
+# That confirmation was for the previous outage.
 - wait 20s
 - cut pve1
 - cron 4
