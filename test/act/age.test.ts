@@ -27,7 +27,7 @@ test('waits do not age an operation', () => {
   assert.equal(age(opOf([stepWaiting(2, 22)]), 30), 10);
 });
 
-test('a wait that a step has measured and a run has noted counts once', () => {
+test('a wait recorded by both a step and a run counts once', () => {
   const op = opOf([stepWaiting(2, 12)]);
   note(op, 0, 12);
   assert.equal(age(op, 20), 8);
@@ -35,13 +35,13 @@ test('a wait that a step has measured and a run has noted counts once', () => {
   assert.equal(age(op, 31), 9);
 });
 
-test('waits of earlier runs stay counted, and a long one counts in full', () => {
+test('waits of earlier runs stay counted, and a long wait counts in full', () => {
   const op = opOf([stepWaiting(1, 5), stepWaiting(10, 40)]);
   note(op, 10, 40);
   assert.equal(age(op, 41), 7);
 });
 
-test('a time without runs is no wait', () => {
+test('a gap between runs does not count as a wait', () => {
   const op = opOf([]);
   note(op, 0, 1);
   note(op, 60, 61);

@@ -1,6 +1,6 @@
 /**
- * Asks a test copy its checks as its guest agent does: runs the real programs against servers on loopback. The calls and their
- * answers have the form that Proxmox VE gives them (recordings 06 and 28 of virtual machines).
+ * Runs checks in a test restore as its guest agent does, with real programs against servers on loopback. Requests and
+ * responses have the format of Proxmox VE (VM recordings 06 and 28).
  */
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
@@ -20,7 +20,7 @@ import { RequestError } from '../../lib/pve/http/failure.ts';
 import { closedPort, identity, listen, rawServer, silentPort, tempFolder } from '../observe/probe-helpers.ts';
 
 const COMMON = { label: 'check', timeoutMs: 1000, attempts: 1 } as const;
-/** The programs that a copy's system may have, as shell commands. */
+/** The programs that a guest may have, as shell commands. */
 const PROGRAMS = {
   curl: ['curl', 'curl "$@"'],
   wget: ['wget', 'wget "$@"'],
@@ -33,7 +33,7 @@ const MISSING = ['curl', 'wget', 'nc', 'busybox'].filter(
   (one) => spawnSync(one, ['--help']).error !== undefined,
 );
 
-/** `has`: the programs of the copy's system. */
+/** `has`: the programs installed in the guest. */
 async function ask(
   t: TestContext,
   spec: ProbeSpec,
@@ -95,7 +95,7 @@ const page = (url: string, more: object = {}): ProbeSpec => ({
 const port = (number: number): ProbeSpec => ({ ...COMMON, kind: 'tcp', host: '127.0.0.1', port: number });
 const without = { skip: MISSING.length === 0 ? false : `without ${MISSING.join(', ')}` };
 
-test('a page is read by curl or by wget, whatever its certificate', without, async (t) => {
+test('curl and wget both fetch a page, whatever its certificate', without, async (t) => {
   const serve = createServer((request, response) => {
     response.statusCode = request.url === '/broken' ? 500 : 200;
     response.end(`Grüße von ${request.headers.host ?? ''}`);
@@ -113,24 +113,28 @@ test('a page is read by curl or by wget, whatever its certificate', without, asy
   }
 });
 
-test('a port is open when somebody accepts, also one who says nothing', without, async (t) => {
-  const silent = await rawServer(t, () => undefined);
-  const closed = await closedPort();
-  // A firewall drops the request.
-  const dropped = await silentPort(t);
-  await Promise.all(
-    ([['curl'], ['nc']] as const).map(async (has) => {
-      const [accepted, ...others] = await Promise.all(
-        [silent, closed, dropped].map((one) => ask(t, port(one), has)),
-      );
-      assert.deepEqual(accepted, { flaw: null }, has[0]);
-      for (const other of others)
-        assert.ok('flaw' in other && other.flaw !== null, `${has[0]}: ${JSON.stringify(other)}`);
-    }),
-  );
-});
+test(
+  'a port counts as open if the connection is accepted, even by a server that sends nothing',
+  without,
+  async (t) => {
+    const silent = await rawServer(t, () => undefined);
+    const closed = await closedPort();
+    // A firewall drops the request.
+    const dropped = await silentPort(t);
+    await Promise.all(
+      ([['curl'], ['nc']] as const).map(async (has) => {
+        const [accepted, ...others] = await Promise.all(
+          [silent, closed, dropped].map((one) => ask(t, port(one), has)),
+        );
+        assert.deepEqual(accepted, { flaw: null }, has[0]);
+        for (const other of others)
+          assert.ok('flaw' in other && other.flaw !== null, `${has[0]}: ${JSON.stringify(other)}`);
+      }),
+    );
+  },
+);
 
-test('a program that is missing, or too small a build, speaks against nobody', without, async (t) => {
+test('a missing or minimal program does not count as a failed check', without, async (t) => {
   const closed = await closedPort();
   assert.deepEqual(await ask(t, port(closed), []), { unable: 'its system has neither curl nor nc' });
   const small = await ask(t, page(`http://127.0.0.1:${closed}/`), ['wget without options']);
@@ -138,7 +142,7 @@ test('a program that is missing, or too small a build, speaks against nobody', w
 });
 
 for (const program of ['curl', 'wget', 'busybox wget'] as const)
-  test(`${program} judges the first response, as the check does`, without, async (t) => {
+  test(`${program} evaluates the first response, as the check does`, without, async (t) => {
     const server = createServer(({ url = '' }, response) => {
       response.writeHead(Number(/\d{3}/.exec(url)?.[0]), { location: '/500' });
       response.end('Log in');

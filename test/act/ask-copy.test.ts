@@ -1,4 +1,4 @@
-/** Asks a test copy from inside its network. It runs the real script, with network namespaces in place of the node and the copy. */
+/** Checks a test restore from inside its network. Runs the real script, with network namespaces in place of node and guest. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { chmodSync, rmSync, writeFileSync } from 'node:fs';
@@ -18,7 +18,7 @@ const SKIP =
 const COMMON = { label: 'check', timeoutMs: 1000, attempts: 1 } as const;
 const IP = '10.9.0.101';
 
-/** The programs in the copy: a web server, and a name server that knows one name. They end by themselves. */
+/** The servers in the copy: a web server, and a name server that knows one name. They exit after 20 s. */
 const SERVERS = `
 require('node:http').createServer((q, a) => {
   a.statusCode = q.url === '/broken' ? 500 : 200;
@@ -53,7 +53,7 @@ nsenter -t "$copy" -n sh -c 'perl -MIO::Socket::IP -e "IO::Socket::IP->new(PeerH
 kill "$copy"
 `;
 
-describe('a test copy', { skip: SKIP }, () => {
+describe('a test restore of a container', { skip: SKIP }, () => {
   const dir = scratchFolder('ask-copy');
   writeFileSync(join(dir, 'lxc-info'), `#!/bin/sh\ncat ${dir}/pid\n`);
   chmodSync(join(dir, 'lxc-info'), 0o755);
@@ -85,15 +85,15 @@ describe('a test copy', { skip: SKIP }, () => {
     ...(body === undefined ? {} : { body }),
   });
 
-  test('answers at its own address, on a link that leads nowhere', () => {
+  test('responds at its own address, on an isolated link', () => {
     const { flaw, said } = ask(http('/', `hello from ${IP}:8080`));
     assert.equal(flaw, null, said);
     assert.match(said, /veth999000101i0@.*LOWER_UP/);
-    // The node has that address, but does not answer for it.
+    // The node has that address, but does not respond on it.
     assert.match(said, /neighbour: 10\.9\.0\.1 /);
     assert.doesNotMatch(said, /neighbour: .*lladdr/);
   });
-  test('says what is wrong', () => {
+  test('reports why a check failed', () => {
     assert.equal(ask(http('/broken')).flaw, 'status 500');
     assert.match(ask(http('/', 'bye')).flaw ?? '', /body does not contain "bye"/);
     assert.match(ask({ ...COMMON, kind: 'tcp', host: IP, port: 81 }).flaw ?? '', /refused/i);
@@ -103,7 +103,7 @@ describe('a test copy', { skip: SKIP }, () => {
     assert.equal(ask({ ...dns, name: 'known.example' }).flaw, null);
     assert.equal(ask({ ...dns, name: 'other.example' }).flaw, 'NXDOMAIN');
   });
-  test('is not asked on a bridge, nor is any other container', () => {
+  test('is not checked while on a bridge, and other containers are never checked', () => {
     assert.match(ask(http('/'), { bridged: 'yes' }).said, /is on a bridge\nproxwarden: not begun/);
     assert.match(ask(http('/'), { vmid: 101 }).said, /CT 101 is no test copy\nproxwarden: not begun/);
   });

@@ -1,6 +1,6 @@
 /**
- * Tests asking a virtual machine's test copy at its real address: runs the real scripts, with network namespaces in place of
- * node and machine.
+ * Checks a test restore of a VM at its real address. Runs the real scripts, with network namespaces in place of
+ * node and VM.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -14,27 +14,27 @@ import { adjacentAddress } from '../../lib/shell/check-vm-copy.ts';
 import { scriptOf } from '../../lib/shell/scripts.ts';
 import { scratchFolder } from '../scratch.ts';
 
-/** Named namespaces need their own mount, which leaves nothing on this machine. */
+/** Named namespaces need a private mount, so that nothing is left on this machine. */
 const OWN = ['unshare', '-n', '-m', 'sh', '-c'] as const;
 const [PROGRAM, ...OPTIONS] = OWN;
 const TRIED =
   'mount -t tmpfs none /run && ip netns add one && ip link add veth0 type veth peer name eth0 netns one';
 const SKIP = spawnSync(PROGRAM, [...OPTIONS, TRIED]).status === 0 ? false : 'no network namespaces here';
 const IP = '10.9.0.201';
-/** What the machine makes of its MAC address and the network's prefix. */
+/** The address that the VM derives from its MAC address and the network's prefix. */
 const IP6 = 'fd00:9::be24:11ff:fe00:201';
 const VMID = 999_000_201;
 const COMMON = { label: 'check', timeoutMs: 1000, attempts: 1 } as const;
 
-/** Runs in the virtual machine. It ends itself. */
+/** Runs in the VM, and exits after 20 s. */
 const SERVER = `
 require('node:http').createServer((q, a) => a.end('hello ' + q.headers.host)).listen(8080, '::');
 setTimeout(() => process.exit(), 20000);
 `;
 
 /**
- * Sets up the node: the machine's card is on a bridge with another machine that has the same address. Then it runs the scripts
- * one after the other. `pvesh` in the path stands for the machine's monitor. When a machine ends, its card is gone.
+ * Sets up the node: the VM's interface shares a bridge with another VM that has the same address. Then runs the scripts in
+ * order. A fake `pvesh` stands in for the VM's monitor. When a VM stops, its interface disappears.
  */
 const STAGE = `
 dir=$1 how=$2
@@ -82,7 +82,7 @@ sh -c "$FORGET" four
 ip netns list
 `;
 
-describe('a test copy of a virtual machine', { skip: SKIP }, () => {
+describe('a test restore of a VM', { skip: SKIP }, () => {
   const dir = scratchFolder('ask-vm');
   const [node = ''] = hostname().split('.');
   after(() => rmSync(dir, { recursive: true, force: true }));
@@ -129,7 +129,7 @@ describe('a test copy of a virtual machine', { skip: SKIP }, () => {
     ['dhcp', [IP6]],
   ] as const;
   for (const [how, addresses] of rows)
-    test(`answers at ${addresses.join(' and ')}, ${how}, and no frame of it reaches the bridge`, () => {
+    test(`responds at ${addresses.join(' and ')} (${how}), and none of its frames reach the bridge`, () => {
       const { outputs, monitor, said } = play(how, [...addresses]);
       const [first = '', second = '', running, gone, rest = ''] = outputs;
       const body = { ...page, insecure: false, body: 'hello desk' };
@@ -142,16 +142,16 @@ describe('a test copy of a virtual machine', { skip: SKIP }, () => {
       assert.match(rest, /^original|guest/m);
     });
 
-  test('a monitor that fails is no answer of the machine, each time it is asked', () => {
+  test('reports a monitor failure as such on every attempt', () => {
     const { outputs, said } = play('deaf');
     for (const output of outputs.slice(0, 2))
       assert.match(output, /^the link of tap999000201i0 can't be put on: ERROR: VM .* got timeout$/, said);
   });
 
-  test('only a test copy that is there is asked', () => {
+  test('is the only kind of VM that is checked', () => {
     assert.match(play('static', [IP], 201).said, /VM 201 is no test copy\nproxwarden: not begun/);
   });
-  test('the side of the node has an address that is in each subnet of the copy', () => {
+  test('is checked from an address that lies in every possible subnet of the copy', () => {
     const all = Array.from({ length: 256 }, (_, last) => adjacentAddress(`10.0.0.${last}`));
     for (const [last, address] of all.entries()) {
       const other = Number(address.split('.')[3]);

@@ -1,4 +1,4 @@
-/** Making, protecting and pruning backups. */
+/** Creating, protecting and pruning backups. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { backUpNow, describeBackup } from '../../lib/act/backup/manual-backup.ts';
@@ -35,7 +35,7 @@ function told(b: ActBench): string {
   return b.events.map((event) => ('text' in event ? event.text : '')).join('\n');
 }
 
-test('the mode is chosen by the storages of its volumes, and said; the notes say what it is for', async (t) => {
+test('chooses the backup mode by the storages of the volumes, reports it, and writes the backup notes', async (t) => {
   const b = await looked(t);
   const dump = t.mock.method(b.api, 'vzdump');
   assert.match(
@@ -51,7 +51,7 @@ test('the mode is chosen by the storages of its volumes, and said; the notes say
   assert.match(told(b), /rootfs on local \(dir\) has no snapshots/);
 });
 
-test('an explicit mode wins; storages that cannot be read leave the choice to PVE', async (t) => {
+test('an explicit mode wins, and unreadable storages leave the choice to Proxmox VE', async (t) => {
   const explicit = await looked(t, 'snapshot');
   const first = t.mock.method(explicit.api, 'vzdump');
   await explicit.run(backUpNow(explicit.context, explicit.guest));
@@ -65,7 +65,7 @@ test('an explicit mode wins; storages that cannot be read leave the choice to PV
   assert.equal(second.mock.calls[0]?.arguments[1].mode, 'snapshot');
 });
 
-test('a storage that holds as many backups as its retention keeps: PVE prunes by it, and that is said', async (t) => {
+test('lets Proxmox VE prune a storage at its retention limit, and reports that', async (t) => {
   const storages = SPEC.storages.map((storage) => ({ ...storage, pruneBackups: 'keep-last=1' }));
   const b = await looked(t, 'auto', { storages });
   const dump = t.mock.method(b.api, 'vzdump');
@@ -77,7 +77,7 @@ test('a storage that holds as many backups as its retention keeps: PVE prunes by
   assert.match(told(b), /nas holds as many backups of CT 101 as its retention keeps/);
 });
 
-test('a backup whose task has ended well, and that is not there or not whole, is none', async (t) => {
+test('rejects a missing or incomplete backup although its task succeeded', async (t) => {
   for (const [change, why] of [
     [() => [], /is not on nas, although its vzdump ended well/],
     [(all) => all.map((one) => ({ ...one, unfinished: 'cut' })), /is not whole, although .*: cut/],
@@ -90,14 +90,14 @@ test('a backup whose task has ended well, and that is not there or not whole, is
   }
 });
 
-test('another failure of a backup is not tried again', async (t) => {
+test('does not retry a backup that failed for another reason', async (t) => {
   const b = await looked(t);
   b.pve.fill('nas');
   await assert.rejects(b.run(backUpNow(b.context, b.guest)), /no space left/);
   assert.deepEqual(b.pve.writes, ['vzdump pve1/101']);
 });
 
-test('a backup that cannot be protected is used all the same, and nothing is left to lift', async (t) => {
+test('uses a backup that cannot be protected, and removes no protection afterwards', async (t) => {
   const b = new ActBench(t, { failover: { proof: 'offline-accepted' } });
   await b.look();
   b.pve.kill('pve1');
@@ -112,14 +112,14 @@ test('a backup that cannot be protected is used all the same, and nothing is lef
   assert.ok(!b.pve.writes.some((call) => call.startsWith('unprotect')));
 });
 
-/** `dns` has three backups of ours (10, 20 and 30 minutes old) beside the one of an hour ago. */
+/** `dns` has three ProxWarden backups (10, 20 and 30 minutes old), and another from an hour ago. */
 function withThree(t: ConstructorParameters<typeof ActBench>[0]): Promise<ActBench> {
   const ours = [10, 20, 30].map((minutes) => ({ ageSeconds: minutes * 60, notes: NOTES }));
   const backups = [{ ageSeconds: 3600 }, ...ours].map((one) => ({ vmid: 101, storage: 'nas', ...one }));
   return looked(t, 'auto', { backups });
 }
 
-/** The backup that was made this many minutes before the beginning. */
+/** The backup created this many minutes before the test starts. */
 function volid(minutes: 10 | 20 | 30): string {
   return `nas:backup/vzdump-lxc-101-2026_11_22-11_${60 - minutes}_00.tar.zst`;
 }
@@ -129,7 +129,7 @@ async function pruned(b: ActBench): Promise<RemovalResult> {
   return b.run(pruneNow(b.context, b.guest, found, planPrune(b.context, b.guest, found, KEEP)));
 }
 
-/** The ages of the remaining backups at the beginning, in minutes. */
+/** The ages of the remaining backups at the start of the test, in minutes. */
 function left(b: ActBench): number[] {
   return b.pve
     .status()
@@ -137,7 +137,7 @@ function left(b: ActBench): number[] {
     .toSorted((a, c) => c - a);
 }
 
-test('prune removes one by one, oldest first, each step in the journal', async (t) => {
+test('prune deletes the oldest backup first, and journals each deletion', async (t) => {
   const b = await withThree(t);
   const { removed, failures } = await pruned(b);
   assert.deepEqual(failures, []);
@@ -155,7 +155,7 @@ test('prune removes one by one, oldest first, each step in the journal', async (
   assert.deepEqual((await pruned(b)).removed, []);
 });
 
-test('one that has been protected since it was decided stays; the others go', async (t) => {
+test('prune keeps a backup that was protected after the decision, and deletes the others', async (t) => {
   const b = await withThree(t);
   const content = '/nodes/pve1/storage/nas/content';
   b.pve.onWrite = async (call) => {
@@ -168,7 +168,7 @@ test('one that has been protected since it was decided stays; the others go', as
   assert.equal(b.context.operations.list().operations.at(-1)?.status, 'failed');
 });
 
-test('one that is gone already is no failure; a lost answer is settled by looking', async (t) => {
+test('prune accepts a backup that is already gone, and reads back after a lost response', async (t) => {
   const b = await withThree(t);
   const found = await b.run(listGuestBackups(b.context, b.guest));
   const entries = planPrune(b.context, b.guest, found, KEEP);
@@ -184,7 +184,7 @@ test('one that is gone already is no failure; a lost answer is settled by lookin
   assert.deepEqual(left(b), [60, 10]);
 });
 
-test('a refusal is told, and the backup is still there', async (t) => {
+test('prune reports a refused deletion, and the backup remains', async (t) => {
   const b = await withThree(t);
   b.pve.onWrite = (call) => (call.startsWith('delete') ? refusal('Permission check failed', 403) : undefined);
   const { removed, failures } = await pruned(b);
@@ -194,17 +194,17 @@ test('a refusal is told, and the backup is still there', async (t) => {
   assert.equal(left(b).length, 4);
 });
 
-test('what an operation under way uses stays', async (t) => {
+test('prune keeps a backup that a running operation uses', async (t) => {
   const b = await withThree(t);
   const other = b.operation({ volid: volid(20) });
   const found = await b.run(listGuestBackups(b.context, b.guest));
   const entries = planPrune(b.context, b.guest, found, KEEP);
   assert.equal(entries.find((e) => e.backup.volid === volid(20))?.why, 'in use by an operation');
-  // No backups of a container are pruned either while an operation of it is under way.
+  // No other backup of the guest is pruned either while the operation runs.
   await assert.rejects(b.run(pruneNow(b.context, b.guest, found, entries)), new RegExp(other.op.id));
 });
 
-test('nothing is pruned while it is not clear which copy is the current one', async (t) => {
+test('nothing is pruned while the current copy is unknown', async (t) => {
   const b = await withThree(t);
   await b.run(b.pve.restore('pve2', 1_000_101, { tags: 'proxwarden' }));
   b.pve.cut('pve2');

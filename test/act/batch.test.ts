@@ -1,4 +1,4 @@
-/** Tests how a run carries out its decisions: how many at a time, in which order, and what it leaves to the next run. */
+/** Tests how a run executes its decisions: how many at a time, in which order, and what it leaves to the next run. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { executeDecisions } from '../../lib/act/run/batch.ts';
@@ -14,7 +14,7 @@ import { ActBench } from './bench.ts';
 
 const NAMES = ['a', 'b', 'c', 'd', 'e'] as const;
 
-/** Five containers of the dead pve1, `a` first by priority: a, c, e go to pve2, b and d to pve3. */
+/** Five guests of the failed pve1, `a` first by priority: a, c, e go to pve2, b and d to pve3. */
 function fleet(): World {
   const w = dueWorld();
   Object.assign(w.limits, { failoversPerRun: 9, failoversPerHour: 9 });
@@ -35,7 +35,7 @@ function fleet(): World {
 interface Batch {
   readonly bench: ActBench;
   readonly decisions: readonly Decision[];
-  /** The events in order: `+a` begun, `a?` looked at again, `a:` it restores, `a.` restored, `-a` ended. */
+  /** The events in order: `+a` started, `a?` rechecked, `a:` restoring, `a.` restored, `-a` ended. */
   readonly log: string[];
   /** Takes ten seconds until its turn, a minute for the restore, and a minute for the rest. */
   readonly carry: (op: Operation) => Promise<void>;
@@ -76,7 +76,7 @@ function batch(t: TestContext, change: (w: World) => unknown = () => undefined):
   return { bench, decisions: w.decisions(), log, carry, notes };
 }
 
-test('one restore on each node at a time, by priority; the next is ready by then, and one more is begun', async (t) => {
+test('restores one guest per node at a time, by priority, and prepares the next one meanwhile', async (t) => {
   const { bench, decisions, log, carry } = batch(t);
   await bench.run(executeDecisions(bench.context, decisions, carry));
   assert.deepEqual(log.slice(0, 6), ['+a', '+b', '+c', '+d', 'a:', 'b:']);
@@ -90,7 +90,7 @@ test('one restore on each node at a time, by priority; the next is ready by then
   );
 });
 
-test('two from the storage, whatever the nodes may take', async (t) => {
+test('restores at most two guests per storage, whatever the limit per node', async (t) => {
   const { bench, decisions, log, carry } = batch(t, (w) => Object.assign(w.limits, { restoresPerNode: 9 }));
   await bench.run(executeDecisions(bench.context, decisions, carry));
   assert.deepEqual(
@@ -99,7 +99,7 @@ test('two from the storage, whatever the nodes may take', async (t) => {
   );
 });
 
-test('each is told once what it waits for', async (t) => {
+test('reports once what a queued guest is waiting for', async (t) => {
   const { bench, decisions, carry, notes } = batch(t);
   await bench.run(executeDecisions(bench.context, decisions, carry));
   assert.deepEqual(notes(), [
@@ -107,16 +107,16 @@ test('each is told once what it waits for', async (t) => {
   ]);
 });
 
-test('handed over, only as many as the limits allow are begun; the next run goes on', async (t) => {
+test('hands over only as many operations as the limits allow, and leaves the rest to the next run', async (t) => {
   const { bench, decisions, notes } = batch(t);
   const handed: string[] = [];
   await bench.run(executeDecisions(bench.context, decisions, (op) => void handed.push(op.container)));
-  assert.deepEqual(handed, ['a', 'b', 'c', 'd'], 'for each place one that restores and one that is next');
+  assert.deepEqual(handed, ['a', 'b', 'c', 'd'], 'per slot, one restoring and one queued');
   assert.equal(bench.context.operations.list().operations.length, 4);
   assert.equal(notes().filter((n) => n.endsWith('the next run goes on')).length, 1);
 });
 
-test('operations of another process count', async (t) => {
+test('operations of another process count toward the limits', async (t) => {
   const { bench, decisions, log, carry, notes } = batch(t);
   const others = openOperations(bench.dir, {
     clock: bench.clock,
@@ -142,7 +142,7 @@ test('operations of another process count', async (t) => {
   await over;
   assert.deepEqual(
     log.filter((one) => /[ac]/.test(one)),
-    // A dead operation keeps its place as well, so this needs no heartbeat.
+    // An operation whose process has exited keeps its slot too, so this needs no heartbeat.
     ['+c', 'c?', 'a.', 'c:', 'c.', '-c'],
   );
   assert.match(
@@ -151,7 +151,7 @@ test('operations of another process count', async (t) => {
   );
 });
 
-test('the limit is looked at again while no other can begin: two runs that decide at once do not both get the place', async (t) => {
+test('rechecks the limit under the lock, so that two concurrent runs cannot take the same slot', async (t) => {
   const { bench, decisions } = batch(t);
   const at = (name: string) => {
     const decision = decisions.find((d) => d.container === name);
@@ -163,7 +163,7 @@ test('the limit is looked at again while no other can begin: two runs that decid
   await assert.rejects(bench.run(beginOperation(bench.context, at('e'))), QueuedError);
 });
 
-test('a place is taken in the order of the beginning, and by one at a time', async (t) => {
+test('operations get a restore slot one at a time, in the order in which they started', async (t) => {
   const { bench, decisions } = batch(t);
   const guest = bench.context.inventory.guests['a'];
   assert.ok(guest !== undefined);
@@ -183,12 +183,12 @@ test('a place is taken in the order of the beginning, and by one at a time', asy
   const waiting = take(c);
   await bench.run(take(a));
   assert.deepEqual([a.data.turn, c.data.turn], [true, false]);
-  // Nobody carries out a any more, so its end would never come.
+  // No process executes a any more, so it would never end.
   await assert.rejects(bench.run(waiting), /a is being restored on pve2.*nobody goes on with it in this run/);
   assert.equal(bench.context.operations.load(c.id).data.turn, false);
 });
 
-test('a pause ends what waits for its turn', async (t) => {
+test('a pause cancels operations that wait for a restore slot', async (t) => {
   const { bench, decisions, carry } = batch(t);
   const acting = executeDecisions(bench.context, decisions.slice(0, 3), carry);
   const expected = assert.rejects(acting, /ended before anything was restored: paused by anna/);
@@ -198,7 +198,7 @@ test('a pause ends what waits for its turn', async (t) => {
   await bench.run(expected);
 });
 
-test('one that fails for itself does not hold up the others; a bug stops the rest, when those begun have ended', async (t) => {
+test('a bug in one operation lets the started ones finish, and prevents new ones', async (t) => {
   const { bench, decisions, log, carry } = batch(t);
   const failing = (op: Operation): Promise<void> =>
     op.container === 'a'
@@ -212,7 +212,7 @@ test('one that fails for itself does not hold up the others; a bug stops the res
   assert.ok(!log.includes('+e'));
 });
 
-test('interrupted while some wait: nothing more is begun, and what the interrupted one says is thrown', async (t) => {
+test('an interrupt starts no queued operation, and throws the error of the interrupted one', async (t) => {
   const { bench, decisions, log } = batch(t);
   const controller = new AbortController();
   const context = { ...bench.context, signal: controller.signal };

@@ -1,4 +1,4 @@
-/** The environment of an operation, with a lab on a virtual clock: the real client, and real state and journals in a folder. */
+/** The environment of an operation, with a lab on a virtual clock: the real client, and real state and journals on disk. */
 import assert from 'node:assert/strict';
 import { chmodSync, rmSync } from 'node:fs';
 import type { Dispatcher } from 'undici';
@@ -42,7 +42,7 @@ const { containers, ...rest } = worldOf(
 );
 export const SPEC = { ...rest, containers: containers.map((guest) => ({ ...guest, mac: MAC })) };
 
-/** The token may do everything, for tests of features that usual tokens may not use. */
+/** A token with all privileges, for features that the usual token cannot use. */
 export const MAY_ALL = { tokens: SPEC.tokens.map((token) => ({ ...token, privileges: { '/': ['*'] } })) };
 
 export class ActBench {
@@ -54,7 +54,7 @@ export class ActBench {
   readonly events: Event[] = [];
   readonly execs: ExecRequest[] = [];
   readonly shells: ShellRequest[] = [];
-  /** The answer to an order for a root shell. */
+  /** The result of a root shell command. */
   shellResult: (request: ShellRequest) => ShellResult | Promise<ShellResult> = () => ({
     kind: 'not-sent',
     why: 'no shell in this test',
@@ -136,7 +136,7 @@ export class ActBench {
     return this.world.container();
   }
 
-  /** From now on the lab's nodes carry out orders to root shells. */
+  /** Makes the lab's nodes execute root shell commands from now on. */
   openShells(): void {
     this.shellResult = async ({ node, order }) => {
       assert.ok(order.kind !== 'pct', 'these tests have no pct');
@@ -154,13 +154,13 @@ export class ActBench {
     return this.clock.run(promise);
   }
 
-  /** Looks at everything, and remembers it in the state as a run does. */
+  /** Polls the guest, and records the result in the state as a run does. */
   async look(): Promise<void> {
     const observation = await this.run(observeGuestFresh(this.context, this.guest));
     await this.run(applyObservation(this.context, observation, { count: true }));
   }
 
-  /** Looks, an interval apart, until the container's failures have been counted. */
+  /** Polls once a minute until the guest's failures have been counted. */
   async fail(times = 3): Promise<void> {
     for (let index = 0; index < times; index += 1) {
       await this.clock.advance(MINUTE);
@@ -183,7 +183,7 @@ export class ActBench {
     return decision;
   }
 
-  /** Decides, and carries out the decision. Throws when there is nothing to do. */
+  /** Decides, and executes the decision. Throws if there is nothing to do. */
   async act(
     request?: Omit<FailoverRequest, 'container'>,
   ): Promise<{ op: Operation; outcome: OperationOutcome }> {

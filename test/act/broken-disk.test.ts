@@ -1,6 +1,6 @@
 /**
- * Makes each single write of a failover fail: once, or from then on until the run has ended. The failover asks for nothing that
- * it could not journal, it stays open, and the next run brings it to the end of an undisturbed one.
+ * Makes each disk write of a failover fail, once or until the run ends. The failover sends no request that it could not
+ * journal and stays open, and the next run completes it with the same result as an undisturbed one.
  */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
@@ -23,7 +23,7 @@ interface Story {
 
 const stories: readonly Story[] = [
   {
-    name: 'the failover of a dead node',
+    name: 'a failover from a failed node',
     step: 1,
     async open(t) {
       const bench = new ActBench(t, { failover: { proof: 'offline-accepted' } });
@@ -67,10 +67,10 @@ async function play(
         story.act(bench),
         (error) => error instanceof StateError || error instanceof LockedError,
       );
-    assert.deepEqual(after, [], 'nothing is asked for that could not be journalled');
+    assert.deepEqual(after, [], 'no request is sent that could not be journaled');
     const counted = { ...made };
     disk.arm(null);
-    await goOn(bench, story);
+    await nextRun(bench, story);
     assertEnd(bench, story);
     return counted;
   } finally {
@@ -78,8 +78,8 @@ async function play(
   }
 }
 
-/** Makes the next run, which goes on with the journalled operation, or decides anew. */
-async function goOn(bench: ActBench, story: Story): Promise<void> {
+/** Performs the next run, which resumes the journaled operation or decides again. */
+async function nextRun(bench: ActBench, story: Story): Promise<void> {
   const { operations, problems } = bench.context.operations.list();
   assert.deepEqual(problems, []);
   const cut = operations.find((op) => op.status === 'running');
@@ -98,7 +98,7 @@ function assertEnd({ pve, context }: ActBench, story: Story): void {
   const record = context.state.read().containers['dns'];
   assert.deepEqual([record?.current?.epoch, record?.error], [1, null]);
   const tasks = pve.writes.filter((write) => write.startsWith('vz'));
-  assert.equal(new Set(tasks).size, tasks.length, `asked for twice: ${tasks.join()}`);
+  assert.equal(new Set(tasks).size, tasks.length, `requested twice: ${tasks.join()}`);
   assert.ok(
     pve.status().backups.every((backup) => !backup.protected),
     'no backup stays protected',
@@ -115,7 +115,7 @@ function faultsOf(made: Readonly<Record<Call, number>>, step: number): Fault[] {
     ).flat(),
   );
   if (ALL) return faults;
-  // Each write fails once, each time in another of its calls, either once or until the end.
+  // Each write fails once, each time in a different system call, either once or until the end.
   return faults.filter(({ call, n, stays }) => {
     const turn = (n + CALLS.indexOf(call)) % CALLS.length === 0;
     return turn && n % step === 0 && stays === (n % 2 === 0);
@@ -123,7 +123,7 @@ function faultsOf(made: Readonly<Record<Call, number>>, step: number): Fault[] {
 }
 
 for (const story of stories)
-  test(`each write of ${story.name} fails`, async (t) => {
+  test(`${story.name} recovers from a failure of any disk write`, async (t) => {
     const faults = faultsOf(await play(t, story, null), story.step);
     for (const fault of faults) {
       try {
@@ -136,6 +136,6 @@ for (const story of stories)
     assert.ok(faults.length >= 8, `${faults.length}`);
     count(
       t,
-      `${faults.length} writes of ${story.name} failed: nothing done that was not journalled, the same end`,
+      `${faults.length} writes of ${story.name} failed: every action was journaled, and the result was the same`,
     );
   });

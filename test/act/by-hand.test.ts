@@ -1,4 +1,4 @@
-/** Interrupts a backup or a restore by hand, and checks what goes on in PVE, what is stopped, and what the journal says. */
+/** Interrupts a manual backup or restore, and checks which tasks continue, which are stopped, and what the journal records. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { backUpNow } from '../../lib/act/backup/manual-backup.ts';
@@ -10,7 +10,7 @@ import { backupOf } from '../decide/parts.ts';
 import { ActBench } from './bench.ts';
 import { BACKUP } from './cluster.ts';
 
-/** Interrupts `work` a second after its first task was asked for. */
+/** Interrupts `work` a second after its first task was requested. */
 async function interrupted(
   bench: ActBench,
   work: (context: ActBench['context']) => Promise<unknown>,
@@ -35,7 +35,7 @@ async function interrupted(
 
 const backUp = (bench: ActBench) => (context: ActBench['context']) => backUpNow(context, bench.guest);
 
-/** Lets the next run go on with the operation. */
+/** Lets the next run resume the operation. */
 async function resumed(bench: ActBench, op: Operation): Promise<Operation> {
   await bench.run(takeOverOperation(bench.context, op));
   await bench.run(executeOperation(bench.context, op));
@@ -53,7 +53,7 @@ async function looked(t: TestContext, entry?: ConstructorParameters<typeof ActBe
   return bench;
 }
 
-test('a backup that is interrupted is stopped in PVE, and its end waited for', async (t) => {
+test('an interrupted backup stops its task, and waits for it to end', async (t) => {
   const bench = await looked(t);
   const { error, op } = await interrupted(bench, backUp(bench));
   assert.ok(error instanceof FailedError);
@@ -61,10 +61,10 @@ test('a backup that is interrupted is stopped in PVE, and its end waited for', a
   assert.equal(op.status, 'cancelled');
   assert.deepEqual(bench.pve.writes, ['vzdump pve1/101', 'stop task vzdump']);
   assert.match(told(bench), /is being stopped; Ctrl-C once more leaves it running/);
-  assert.equal(bench.pve.status().backups.length, 1, 'no archive is left of it');
+  assert.equal(bench.pve.status().backups.length, 1, 'no archive is left behind');
 });
 
-test('it has ended well before it could be stopped: done', async (t) => {
+test('an interrupted backup is done if its task succeeds before it can be stopped', async (t) => {
   const bench = await looked(t);
   const { api } = bench;
   const plain = { ...api };
@@ -78,7 +78,7 @@ test('it has ended well before it could be stopped: done', async (t) => {
   assert.equal(bench.pve.status().backups.length, 2);
 });
 
-test('a lock that its worker leaves behind is told', async (t) => {
+test('an interrupted backup reports a lock that its task left behind', async (t) => {
   const bench = await looked(t);
   const { api } = bench;
   const plain = { ...api };
@@ -95,7 +95,7 @@ test('a lock that its worker leaves behind is told', async (t) => {
   );
 });
 
-test('it can’t be stopped: it goes on, and the next run waits for its end', async (t) => {
+test('a backup task that cannot be stopped continues, and the next run waits for it', async (t) => {
   const bench = await looked(t);
   const { api } = bench;
   api.stopTask = () => Promise.reject(new PveError('no such right', { outcome: 'refused', status: 403 }));
@@ -110,10 +110,10 @@ test('it can’t be stopped: it goes on, and the next run waits for its end', as
   const after = await resumed(bench, op);
   assert.equal(after.status, 'done');
   assert.match(after.steps[0]?.note ?? '', /^nas:backup\//);
-  assert.equal(bench.pve.writes.length, 1, 'nothing was asked for twice');
+  assert.equal(bench.pve.writes.length, 1, 'nothing was requested twice');
 });
 
-test('in mode stop the container is down meanwhile: the vzdump goes on, and starts it again', async (t) => {
+test('an interrupted backup in stop mode continues, so that vzdump restarts the guest', async (t) => {
   const bench = await looked(t, { backup: { mode: 'stop' } });
   const { error, op } = await interrupted(bench, backUp(bench));
   assert.ok(error instanceof FailedError);
@@ -122,7 +122,7 @@ test('in mode stop the container is down meanwhile: the vzdump goes on, and star
   assert.deepEqual(bench.pve.writes, ['vzdump pve1/101']);
 });
 
-test('a restore that is interrupted goes on, and the next run says how it has ended', async (t) => {
+test('an interrupted restore continues, and the next run records its result', async (t) => {
   const bench = await looked(t);
   const { error, op } = await interrupted(bench, (context) =>
     restoreManually(context, {
@@ -143,7 +143,7 @@ test('a restore that is interrupted goes on, and the next run says how it has en
   assert.deepEqual([bench.pve.copies(), bench.pve.vmids()], [['pve1/101'], [101, 901]]);
 });
 
-test('cut before the answer, and nothing arrived: the next run says that nothing was begun', async (t) => {
+test('a backup is canceled if it is interrupted before its request arrives', async (t) => {
   const bench = await looked(t);
   const { api } = bench;
   const controller = new AbortController();
@@ -157,7 +157,7 @@ test('cut before the answer, and nothing arrived: the next run says that nothing
   assert.equal(op?.status, 'cancelled');
 });
 
-test('a cut backup of three hours ago keeps nobody’s hands off', async (t) => {
+test('a backup interrupted three hours ago does not cause the error state', async (t) => {
   const bench = await looked(t);
   const { op } = await interrupted(bench, (context) =>
     backUpNow(

@@ -11,7 +11,7 @@ import type { LabRequest, LabResponse } from '../../lib/lab/types.ts';
 import { countingHex } from '../scenarios/harness/hex.ts';
 import { ADMIN_TOKEN } from '../scenarios/harness/world.ts';
 
-/** The only backup of `dns`, made an hour before the beginning. */
+/** The only backup of `dns`, created an hour before the test starts. */
 export const BACKUP = 'nas:backup/vzdump-lxc-101-2026_11_22-11_00_00.tar.zst';
 
 const UpidReply = z.object({ data: z.string() });
@@ -19,22 +19,22 @@ const UpidReply = z.object({ data: z.string() });
 /** A test's changes to a config; null removes a line. */
 type ConfigChanges = Readonly<Record<string, string | null>> & { readonly description?: string };
 
-/** An answer to a write that replaces the lab's own. */
+/** An error response that replaces the lab's response to a write. */
 export function refusal(why: string, status = 500): LabResponse {
   return errorResponse(new ApiError(status, why));
 }
 
 export class Cluster extends Lab {
-  /** The writes that were carried out, in order: `vzstart pve2/1000101`, `config pve1/101 description,onboot`. */
+  /** The executed writes, in order: `vzstart pve2/1000101`, `config pve1/101 description,onboot`. */
   readonly writes: string[] = [];
   /** Writes that were sent through a node without quorum. */
   readonly astray: string[] = [];
-  /** Called before each write. It may change the world, answer in place of the lab, or throw LabUnreachable. */
+  /** Called before each write. It may change the world, respond in place of the lab, or throw LabUnreachable. */
   onWrite: (call: string, via: string) => LabResponse | void | Promise<LabResponse | void> = () => undefined;
   readonly #dir: string;
   readonly #clock: Clock;
 
-  /** `dir`: the folder of the lab's /etc/pve. */
+  /** `dir`: the lab's /etc/pve. */
   constructor(options: { readonly clock: Clock; readonly world: WorldSpec; readonly dir: string }) {
     const { clock, world, dir } = options;
     super({ clock, world, configDir: dir, randomHex: countingHex(1) });
@@ -86,13 +86,13 @@ export class Cluster extends Lab {
     return readFileSync(this.#fileOf(vmid), 'utf8');
   }
 
-  /** Edits the config of a container, as a person does. */
+  /** Edits the config of a container, as an operator does. */
   edit(vmid: number, { description, ...values }: ConfigChanges): void {
     const changed = changedConfig(parseConfig(this.text(vmid)), new Map(Object.entries(values)), description);
     writeFileSync(this.#fileOf(vmid), formatConfig(changed));
   }
 
-  /** Makes a call as a user who may do everything. Throws when it is refused. */
+  /** Makes a call as a user with all privileges. Throws if it is refused. */
   async admin(
     method: string,
     path: string,
@@ -128,8 +128,8 @@ export class Cluster extends Lab {
   }
 
   /**
-   * Restores the backup of `dns` under another vmid, as a person does; resolves when the stopped copy is there. `unique`: with
-   * a MAC of its own.
+   * Restores the backup of `dns` under another vmid, as an operator does, and resolves when the stopped copy exists.
+   * `unique`: with a new MAC address.
    */
   async restore(
     node: string,

@@ -5,7 +5,7 @@ import { exitCodeOf } from '../../lib/act/exit-code.ts';
 import { EXIT } from '../../lib/util/errors.ts';
 import { world } from '../decide/world.ts';
 
-test('what can’t be seen is another exit code than what has failed, however its text begins', () => {
+test('the exit code depends on the kind of a problem, not on its text', () => {
   const { observation, state } = world();
   const code = (kind: 'sight' | 'fault', text: string): number => {
     const result: RunResult = {

@@ -13,7 +13,7 @@ const PLANNED = { mode: 'planned' } as const;
 /** A restore takes longer than the boot of a node. */
 const SLOWLY = { throughputMiB: 5 };
 
-test('a dead node: guarded, restored, started, verified, and backed up in turn', async (t) => {
+test('a failover from a failed node blocks autostart, then restores, starts, verifies and backs up the copy', async (t) => {
   const bench = new ActBench(t, P1);
   await bench.look();
   bench.pve.kill('pve1');
@@ -46,7 +46,7 @@ test('a dead node: guarded, restored, started, verified, and backed up in turn',
   assert.equal(bench.pve.status().backups.find((b) => b.vmid === 101)?.protected, false);
 });
 
-test("the copy's MACs are known at once: its node may die before its config has been read", async (t) => {
+test("records the copy's MACs at once, because its node may fail before its config is read", async (t) => {
   const bench = new ActBench(t, P1);
   await bench.look();
   const before = bench.context.state.read().containers['dns']?.identity;
@@ -56,10 +56,10 @@ test("the copy's MACs are known at once: its node may die before its config has 
   const after = bench.context.state.read().containers['dns']?.identity;
   assert.ok(before !== undefined && before !== null && before.macs.length > 0);
   assert.deepEqual([after?.vmid, after?.macs], [1_000_101, before.macs]);
-  assert.equal(after?.readAt, 0, 'and they are read anew as soon as that is possible');
+  assert.equal(after?.readAt, 0, 'they are read again as soon as possible');
 });
 
-test('a move that ends well settles an earlier error', async (t) => {
+test('a successful move clears the error state', async (t) => {
   const bench = new ActBench(t);
   await bench.look();
   await bench.context.state.update((s) => {
@@ -71,7 +71,7 @@ test('a move that ends well settles an earlier error', async (t) => {
   assert.equal(bench.context.state.read().containers['dns']?.error, null);
 });
 
-test('the guarded original stays down when its node returns', async (t) => {
+test('the autostart block keeps the original stopped when its node returns', async (t) => {
   const bench = new ActBench(t, P1);
   await bench.look();
   bench.pve.kill('pve1');
@@ -82,7 +82,7 @@ test('the guarded original stays down when its node returns', async (t) => {
   assert.deepEqual(bench.pve.copies(), ['pve2/1000101']);
 });
 
-test('planned: the source is stopped, backed up, and exactly that is restored', async (t) => {
+test('a planned move stops the source, backs it up, and restores that backup', async (t) => {
   const bench = new ActBench(t);
   await bench.look();
   const { op, outcome } = await bench.act(PLANNED);
@@ -107,7 +107,7 @@ function full({ pve }: ActBench): void {
   pve.onWrite = (call) => void (call.startsWith('vzrestore') && pve.fill('local'));
 }
 
-test('undone: the source is started again, with its onboot and without our words', async (t) => {
+test('a rollback restarts the source, and restores its onboot, tags and notes', async (t) => {
   const bench = new ActBench(t, { failover: { maxAttempts: 1 } });
   full(bench);
   await bench.look();
@@ -120,13 +120,13 @@ test('undone: the source is started again, with its onboot and without our words
   assert.doesNotMatch(description, /must not be started/);
   assert.match(outcome.text, /local had only 0 B free.*CT 101 runs on pve1 again/);
   const record = bench.context.state.read().containers['dns'];
-  assert.equal(record?.error, null, 'nobody has to decide anything');
+  assert.equal(record?.error, null, 'no action is required');
   assert.equal(record.undone?.times, 1);
   assert.deepEqual(bench.pve.vmids(), [101]);
   assert.equal(op.data.weProtected, false);
 });
 
-test('undone: a source that was down before keeps its onboot', async (t) => {
+test('a rollback leaves a crashed source stopped, and keeps its onboot', async (t) => {
   const bench = new ActBench(t, { failover: { restart: 0 } });
   await bench.look();
   bench.pve.crash(101);
@@ -135,10 +135,10 @@ test('undone: a source that was down before keeps its onboot', async (t) => {
   const { outcome } = await bench.act();
   assert.equal(outcome.status, 'cancelled', outcome.text);
   assert.equal(bench.pve.config(101).onboot, true);
-  assert.deepEqual(bench.pve.copies(), [], 'it was not we who stopped it');
+  assert.deepEqual(bench.pve.copies(), [], 'ProxWarden did not stop the source');
 });
 
-test('a first target that fails leaves nothing behind, and the next one is tried', async (t) => {
+test('tries the next target node if the first fails, and leaves nothing behind', async (t) => {
   const bench = new ActBench(t);
   bench.pve.storages.misread('pve2', true);
   await bench.look();
@@ -147,7 +147,7 @@ test('a first target that fails leaves nothing behind, and the next one is tried
   assert.deepEqual(bench.pve.copies(), ['pve3/1000101']);
 });
 
-test('the next one is asked again whether it can: another of its group may have gone there meanwhile', async (t) => {
+test('rechecks the next target node, because a guest of the same keepApart group may have moved there', async (t) => {
   const bench = new ActBench(t, {}, (w) => {
     w.has({ name: 'web', vmid: 102 }, null);
     w.keepApart['pair'] = ['dns', 'web'];
@@ -173,7 +173,7 @@ test('the next one is asked again whether it can: another of its group may have 
   assert.deepEqual(bench.pve.copies(), ['pve1/101'], 'the source is started again');
 });
 
-test('a copy that never answers is stopped and kept, and the next one takes the next epoch', async (t) => {
+test('stops and keeps a copy that fails its checks, and gives the next copy the next generation', async (t) => {
   const bench = new ActBench(t);
   bench.pve.onWrite = (call) => {
     if (call === 'vzstart pve2/1000101') bench.pve.breakService('dns');
@@ -188,7 +188,7 @@ test('a copy that never answers is stopped and kept, and the next one takes the 
   assert.deepEqual(bench.pve.violations, []);
 });
 
-test('an attempt that is over is not made again after a kill: the next target is tried', async (t) => {
+test('a resumed failover tries the next target node, and does not repeat a finished attempt', async (t) => {
   const bench = new ActBench(t);
   await bench.look();
   const decision = await bench.decide(PLANNED);
@@ -197,7 +197,7 @@ test('an attempt that is over is not made again after a kill: the next target is
     const net0 = `name=eth0,bridge=vmbr9,hwaddr=${MAC},type=veth`;
     if (call === 'vzstart pve2/1000101') bench.pve.edit(1_000_101, { net0 });
   };
-  // The runner is killed in the second write after it has stopped the copy of the first attempt.
+  // The process is killed in the second write after it has stopped the copy of the first attempt.
   const { operations } = bench.context;
   let left = 2;
   const save: typeof operations.save = (one) => {
@@ -216,7 +216,7 @@ test('an attempt that is over is not made again after a kill: the next target is
   assert.equal(parseLineage(bench.pve.config(1_000_101).description)?.epoch, 1);
 });
 
-test('killed between the removal of its guard and its start, an original that is back is started by the next run', async (t) => {
+test('the next run starts a returned original if the rollback was killed after removing the autostart block', async (t) => {
   const bench = new ActBench(t, P1, undefined, SLOWLY);
   await bench.look();
   bench.pve.kill('pve1');
@@ -238,7 +238,7 @@ test('killed between the removal of its guard and its start, an original that is
   assert.deepEqual(bench.pve.copies(), ['pve1/101']);
 });
 
-test('killed right before its restore, a failover that is not needed any more does not count for the limits', async (t) => {
+test('a failover that was killed before its restore and is no longer needed does not count toward the limits', async (t) => {
   const bench = new ActBench(t, P1);
   await bench.look();
   bench.pve.kill('pve1');
@@ -260,7 +260,7 @@ test('killed right before its restore, a failover that is not needed any more do
   assert.deepEqual([state.read().failovers, state.read().containers['dns']?.autoFailovers], [[], []]);
 });
 
-test('a service that is back when its first backup is through is not stopped for its move', async (t) => {
+test('does not stop or move a guest that recovers during its first backup', async (t) => {
   const storages = SPEC.storages.map((storage) =>
     storage.id === 'nas' ? { ...storage, type: 'pbs' } : storage,
   );
@@ -277,7 +277,7 @@ test('a service that is back when its first backup is through is not stopped for
   );
 });
 
-test('from a copy: it keeps its lineage line when it is retired, so that it still counts as one', async (t) => {
+test('a retired copy keeps its lineage line, and is still recognized as a copy', async (t) => {
   const bench = new ActBench(t);
   await bench.look();
   await bench.act(PLANNED);
@@ -294,7 +294,7 @@ test('from a copy: it keeps its lineage line when it is retired, so that it stil
   assert.match(blocked.why, /CT 1000101 is running there/);
 });
 
-/** `dns` was failed over to pve2. pve1 came back, its original was retired, and now pve1 is dead again, without any guard. */
+/** `dns` was moved to pve2 and its original was retired. Now pve1 has failed, and there is no autostart block. */
 async function deadAgain(
   t: ConstructorParameters<typeof ActBench>[0],
   failover: { proof?: 'stopped' } = {},
@@ -311,7 +311,7 @@ async function deadAgain(
   return bench;
 }
 
-test('a superseded original whose node is dead again is guarded before anything is stopped', async (t) => {
+test('blocks the autostart of a superseded original on a failed node before anything is stopped', async (t) => {
   const bench = await deadAgain(t);
   const { outcome } = await bench.act(PLANNED);
   assert.equal(outcome.status, 'done', outcome.text);
@@ -334,7 +334,7 @@ test('a hanging copy is restarted after the autostart of its offline original is
   assert.deepEqual([bench.pve.copies(), bench.pve.violations], [['pve2/1000101'], []]);
 });
 
-test('a hanging copy is not stopped to be restarted while that start would be forbidden', async (t) => {
+test('a hanging copy is not stopped for a restart if it could not be started again', async (t) => {
   const bench = await deadAgain(t, { proof: 'stopped' });
   bench.pve.breakService('dns');
   await bench.fail();
@@ -343,7 +343,7 @@ test('a hanging copy is not stopped to be restarted while that start would be fo
   assert.deepEqual([bench.pve.copies(), bench.pve.writes], [['pve2/1000101'], []]);
 });
 
-test('restarted in place: stopped, started, verified', async (t) => {
+test('a restart in place stops, starts and verifies the guest', async (t) => {
   const bench = new ActBench(t);
   await bench.look();
   bench.pve.breakService('dns');
@@ -355,12 +355,12 @@ test('restarted in place: stopped, started, verified', async (t) => {
   assert.equal(op.kind, 'restart');
 });
 
-test('a dead node whose guests still run somewhere is not failed over: its address answers', async (t) => {
+test('does not start the copy if the original responds again after the restore', async (t) => {
   const bench = new ActBench(t, P1, undefined, SLOWLY);
   await bench.look();
   bench.pve.kill('pve1');
   await bench.fail();
-  // Between the decision and the start, somebody powers the node on and removes the guard.
+  // Between the decision and the start, an operator powers the node on and removes the autostart block.
   const decision = await bench.decide();
   assert.equal(decision.kind, 'failover');
   bench.pve.onWrite = async (call) => {
@@ -376,7 +376,7 @@ test('a dead node whose guests still run somewhere is not failed over: its addre
   assert.deepEqual(bench.pve.violations, []);
 });
 
-test('the vmid is taken by somebody else’s container: it is not touched, and the source runs again', async (t) => {
+test('leaves another guest that took the vmid untouched, and restarts the source', async (t) => {
   const bench = new ActBench(t, { nodes: [{ cluster: 'home', node: 'pve2' }] });
   await bench.look();
   bench.pve.onWrite = (call) =>
@@ -386,7 +386,7 @@ test('the vmid is taken by somebody else’s container: it is not touched, and t
   assert.deepEqual([bench.pve.copies(), bench.pve.vmids()], [['pve1/101'], [101, 1_000_101]]);
 });
 
-test('a hook that fails stops it before anything is touched', async (t) => {
+test('a failing hook cancels the failover before anything is changed', async (t) => {
   const hook = { path: '/hooks/notify', args: [], timeoutMs: 1000 };
   const bench = new ActBench(t, { hooks: { before: [hook] } });
   bench.execResult = { exitCode: 3, stdout: '', stderr: 'not now\n' };
@@ -397,7 +397,7 @@ test('a hook that fails stops it before anything is touched', async (t) => {
   assert.deepEqual(bench.pve.writes, []);
 });
 
-test('what was decided on has changed: cancelled, nothing done', async (t) => {
+test('cancels a failover without changes if its plan is no longer valid', async (t) => {
   const backups = [3600, 7200].map((ageSeconds) => ({ vmid: 101, storage: 'nas', ageSeconds }));
   const bench = new ActBench(t, P1, undefined, { backups });
   await bench.look();
@@ -413,7 +413,7 @@ test('what was decided on has changed: cancelled, nothing done', async (t) => {
   assert.deepEqual(bench.pve.writes, []);
 });
 
-test('marked live, and then the gate closes: the mark is taken back, the original wins, no epoch is burnt', async (t) => {
+test('reverts the live mark and keeps the generation if the original starts just before the copy would', async (t) => {
   const bench = new ActBench(t);
   await bench.look();
   const { api } = bench;
@@ -421,7 +421,7 @@ test('marked live, and then the gate closes: the mark is taken back, the origina
   api.setConfig = async (node, vmid, changes, options) => {
     await plain.setConfig(node, vmid, changes, options);
     if (vmid !== 1_000_101 || parseLineage(changes.description ?? '')?.phase !== 'live') return;
-    // This write takes long, and meanwhile a person starts the original.
+    // This write is slow, and meanwhile an operator starts the original.
     await bench.clock.sleep(11_000);
     await bench.pve.startByHand(101);
   };
@@ -430,13 +430,13 @@ test('marked live, and then the gate closes: the mark is taken back, the origina
   assert.match(outcome.text, /CT 1000101 on pve2 is not started/);
   assert.deepEqual(bench.pve.copies(), ['pve1/101']);
   assert.deepEqual(bench.pve.violations, []);
-  assert.equal(bench.pve.vmids().includes(1_000_101), false, 'the copy, never started, is gone again');
+  assert.equal(bench.pve.vmids().includes(1_000_101), false, 'the unstarted copy is deleted');
   assert.deepEqual([op.data.startAsked, op.data.live], [false, null]);
   await bench.look();
   assert.equal(bench.context.state.read().containers['dns']?.current?.epoch, 0);
 });
 
-test('marked live, the gate closes, and the mark cannot be taken back: it counts as asked to start', async (t) => {
+test('treats the start as requested if the live mark cannot be reverted', async (t) => {
   const bench = new ActBench(t);
   await bench.look();
   bench.pve.onWrite = (call) => {
@@ -455,12 +455,12 @@ test('marked live, the gate closes, and the mark cannot be taken back: it counts
   assert.ok(bench.pve.vmids().includes(1_000_101), 'nothing is destroyed');
   assert.equal(op.data.startAsked, true);
   const { current, error } = bench.context.state.read().containers['dns'] ?? {};
-  assert.equal(current?.epoch, 1, 'the next runs go on with it');
+  assert.equal(current?.epoch, 1, 'later runs treat the copy as current');
   assert.equal(error, null);
   assert.deepEqual(bench.pve.violations, []);
 });
 
-test('a lost answer, and the restore that is found is another runner’s with the same token: theirs is left alone', async (t) => {
+test('leaves alone the restore of another host with the same token, found after a lost response', async (t) => {
   const bench = new ActBench(t, P1);
   await bench.look();
   bench.pve.kill('pve1');
@@ -485,7 +485,7 @@ test('a lost answer, and the restore that is found is another runner’s with th
   assert.deepEqual(bench.pve.violations, []);
 });
 
-test('planned, of a stopped container: restored and not started, and the current one from then on', async (t) => {
+test('a planned move of a stopped guest restores a stopped copy, which becomes the current one', async (t) => {
   const bench = new ActBench(t);
   await bench.run(bench.pve.stopByHand(101));
   await bench.look();
@@ -508,7 +508,7 @@ test('planned, of a stopped container: restored and not started, and the current
   );
 });
 
-test('planned, of a stopped container that somebody starts meanwhile: the original wins', async (t) => {
+test('a planned move of a stopped guest is rolled back if the original is started meanwhile', async (t) => {
   const bench = new ActBench(t);
   bench.pve.crash(101);
   await bench.look();
@@ -518,10 +518,10 @@ test('planned, of a stopped container that somebody starts meanwhile: the origin
   assert.match(outcome.text, /CT 1000101 on pve2 is not started: .*CT 101 is running there/);
   assert.deepEqual(bench.pve.copies(), ['pve1/101']);
   assert.equal(bench.pve.vmids().includes(1_000_101), false);
-  assert.equal(bench.pve.config(101).onboot, true, 'as it was');
+  assert.equal(bench.pve.config(101).onboot, true, 'onboot is unchanged');
 });
 
-test('a start whose answer is lost twice may still arrive: no copy is started on another node', async (t) => {
+test('tries no other node after two lost responses to a start, which may still arrive', async (t) => {
   const bench = new ActBench(t, P1);
   await bench.look();
   bench.pve.kill('pve1');
@@ -536,6 +536,6 @@ test('a start whose answer is lost twice may still arrive: no copy is started on
   assert.equal(outcome.status, 'failed', outcome.text);
   assert.match(outcome.text, /no other node is tried/);
   assert.equal(asked, 2);
-  assert.equal(op.action?.alternatives.length, 1, 'there would be one');
+  assert.equal(op.action?.alternatives.length, 1, 'another target node is available');
   assert.deepEqual(bench.pve.vmids(), [101, 1_000_101]);
 });

@@ -28,7 +28,7 @@ function answering(result: Partial<ExecResult>, password = 'tell-nobody') {
   return { asked, driver: createAgentFence(IPMI, { env: { BMC: password }, exec }) };
 }
 
-test('the secret goes through standard input, and nothing through arguments or the environment', async () => {
+test('passes the secret on standard input, never in arguments or the environment', async () => {
   const { asked, driver } = answering({ exitCode: 0, stdout: 'Status: ON\n' });
   assert.deepEqual(await driver.status(), { power: 'on', detail: 'Status: ON' });
   const [request] = asked;
@@ -42,9 +42,9 @@ test('the secret goes through standard input, and nothing through arguments or t
 });
 
 const reads: readonly (readonly [string, 'on' | 'off' | 'unknown', RegExp, Partial<ExecResult>])[] = [
-  ['2 and the word', 'off', /^Status: OFF$/, { exitCode: 2, stdout: 'Status: OFF\n' }],
+  ['exit code 2 with "Status: OFF"', 'off', /^Status: OFF$/, { exitCode: 2, stdout: 'Status: OFF\n' }],
   [
-    '2 without the word: called wrongly',
+    'exit code 2 with a usage message',
     'unknown',
     /usage/,
     { exitCode: 2, stderr: 'usage: fence_x [options]' },
@@ -55,11 +55,11 @@ const reads: readonly (readonly [string, 'on' | 'off' | 'unknown', RegExp, Parti
     /Unable to connect/,
     { exitCode: 1, stderr: 'INFO: …\nERROR: Unable to connect/login' },
   ],
-  ['an error that says off', 'unknown', /OFF/, { exitCode: 1, stdout: 'Status: OFF' }],
-  ['too long', 'unknown', /timed out/, { failure: 'timed out after 5 s' }],
+  ['an error with "Status: OFF"', 'unknown', /OFF/, { exitCode: 1, stdout: 'Status: OFF' }],
+  ['a timeout', 'unknown', /timed out/, { failure: 'timed out after 5 s' }],
   ['not installed', 'unknown', /apt install fence-agents/, { failure: 'any wording', notFound: true }],
   [
-    'it repeats the secret',
+    'output that contains the secret',
     'unknown',
     /^login with \*\*\* failed$/,
     { exitCode: 1, stderr: 'login with tell-nobody failed' },
@@ -72,7 +72,7 @@ for (const [what, power, detail, result] of reads)
     assert.match(read.detail, detail);
   });
 
-test('an order that is not taken', async () => {
+test('throws if the agent fails to power off', async () => {
   await assert.rejects(answering({ exitCode: 1, stderr: 'no route' }).driver.off(), (error: unknown) => {
     assert.ok(error instanceof FailedError);
     assert.equal(error.message, 'fence_ipmilan does not switch off: no route');
@@ -80,7 +80,7 @@ test('an order that is not taken', async () => {
   });
 });
 
-/** A genuine agent from Debian's package. Its switch is a file. */
+/** A real agent from Debian's package. Its switch is a file. */
 function dummy(t: TestContext, options: Readonly<Record<string, string>>) {
   if (!existsSync('/usr/sbin/fence_dummy')) {
     assert.equal(process.env['CI'], undefined, 'CI installs fence-agents');
@@ -103,7 +103,7 @@ function dummy(t: TestContext, options: Readonly<Record<string, string>>) {
   return { driver, file };
 }
 
-test('a genuine fence agent: on, switched off, off, and off again', async (t) => {
+test('powers off through a real fence agent, and can repeat that', async (t) => {
   const real = dummy(t, {});
   if (real === null) return;
   await execFile({
@@ -120,7 +120,7 @@ test('a genuine fence agent: on, switched off, off, and off again', async (t) =>
   await real.driver.off();
 });
 
-test('a genuine fence agent gets a value with a blank at its end as it is', async (t) => {
+test('a real fence agent receives a value with a trailing space unchanged', async (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'proxwarden-fence-'));
   t.after(() => rmSync(dir, { recursive: true, force: true }));
   // This is its only option that can be read back afterwards.
@@ -130,7 +130,7 @@ test('a genuine fence agent gets a value with a blank at its end as it is', asyn
   assert.equal(readFileSync(join(dir, 'a "word" and a blank '), 'utf8'), 'on');
 });
 
-test('a password in quotes or with blanks around it keeps them: an agent takes one pair of quotes off', async () => {
+test('quotes a password that has quotes or spaces around it, because agents strip one pair of quotes', async () => {
   for (const [password, line] of [
     ['"tell nobody"', 'password=""tell nobody""'],
     [' tell-nobody', 'password=" tell-nobody"'],

@@ -1,4 +1,4 @@
-/** Tests how people confirm that a node is off, and switch it by hand. */
+/** Tests how operators confirm that a node is off, and power it off or on manually. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { powerOffManually, powerOnManually } from '../../lib/act/fence/manual-power.ts';
@@ -18,47 +18,47 @@ function bench(t: TestContext): { b: ActBench; plug: Plug } {
   return { b, plug: new Plug(b) };
 }
 
-function word(b: ActBench, despitePower = false): Promise<{ readonly notes: readonly string[] }> {
+function confirm(b: ActBench, despitePower = false): Promise<{ readonly notes: readonly string[] }> {
   return b.run(confirmNodeOff(b.context, PLACE, { by: 'me', despitePower }));
 }
 
 const noted = (b: ActBench): unknown => b.context.state.read().fenceConfirmed['home/pve1'];
 
-test('a word about a node that answers is a slip in the name: refused, and not noted', async (t) => {
+test('refuses to confirm that a responding node is off', async (t) => {
   const { b } = bench(t);
-  await assert.rejects(word(b, true), /BlockedError: home\/pve1 is not off: its API answers/);
+  await assert.rejects(confirm(b, true), /BlockedError: home\/pve1 is not off: its API answers/);
   assert.equal(noted(b), undefined);
 });
 
-test('a word about a node whose plug says on: only when that is said by name', async (t) => {
+test('requires an explicit override to confirm a node whose plug reports on', async (t) => {
   const { b } = bench(t);
   b.pve.kill('pve1');
-  await assert.rejects(word(b), /BlockedError: home\/pve1 has power: its http fence says on \(power=on\)/);
+  await assert.rejects(confirm(b), /BlockedError: home\/pve1 has power: its http fence says on \(power=on\)/);
   assert.equal(noted(b), undefined);
-  await word(b, true);
+  await confirm(b, true);
   assert.notEqual(noted(b), undefined);
 });
 
-test('a word about a silent node whose plug says off, or nothing', async (t) => {
+test('accepts a confirmation for an unresponsive node whose plug reports off', async (t) => {
   const { b, plug } = bench(t);
   b.pve.kill('pve1');
   await b.clock.advance(MINUTE);
   plug.power = 'off';
-  assert.deepEqual((await word(b)).notes, []);
+  assert.deepEqual((await confirm(b)).notes, []);
 });
 
-test('a word where nobody can be asked: taken, and what could not be asked is said', async (t) => {
+test('accepts a confirmation while no node responds, and reports what could not be checked', async (t) => {
   const { b, plug } = bench(t);
   for (const node of ['pve1', 'pve2', 'pve3']) b.pve.kill(node);
   plug.power = 'off';
-  assert.match((await word(b)).notes.join(), /ProxWarden could not ask whether pve1 answers/);
+  assert.match((await confirm(b)).notes.join(), /ProxWarden could not ask whether pve1 answers/);
 });
 
 function wanted(yes: string | undefined, driver?: string) {
   return { place: PLACE, yes, driver, dryRun: false };
 }
 
-test('nothing is switched until the name has been typed once more; what would go down is said', async (t) => {
+test('switches nothing until the node name is repeated, and lists the affected guests', async (t) => {
   const { b, plug } = bench(t);
   for (const yes of [undefined, 'pve2', 'pve1 ', 'y'])
     await assert.rejects(
@@ -70,7 +70,7 @@ test('nothing is switched until the name has been typed once more; what would go
   assert.deepEqual([plug.orders, b.pve.writes], [[], []]);
 });
 
-test('a dry run says what would go down and by what, and switches nothing', async (t) => {
+test('a dry run names the affected guests and the fence device, and switches nothing', async (t) => {
   const { b, plug } = bench(t);
   const dry = { ...wanted(undefined), dryRun: true };
   assert.match(
@@ -81,7 +81,7 @@ test('a dry run says what would go down and by what, and switches nothing', asyn
   assert.deepEqual([plug.orders, b.pve.writes], [[], []]);
 });
 
-test('off by the plug, noted before it is ordered so that a wrong plug is seen', async (t) => {
+test('records a power-off before sending it, so that a wrong plug is detected', async (t) => {
   const { b, plug } = bench(t);
   let before: unknown;
   plug.onOff = () => {
@@ -96,7 +96,7 @@ test('off by the plug, noted before it is ordered so that a wrong plug is seen',
 const known = (b: ActBench): number =>
   Object.keys(b.context.state.read().takesDown['home/pve1'] ?? {}).length;
 
-test('a node that falls silent with its plug: that plug is known to take it down from now on', async (t) => {
+test('records a plug as tested if its node stops responding', async (t) => {
   const { b, plug } = bench(t);
   plug.onOff = () => {
     plug.power = 'off';
@@ -106,7 +106,7 @@ test('a node that falls silent with its plug: that plug is known to take it down
   assert.equal(known(b), 1);
 });
 
-test('a plug that says off while its node goes on answering: failed, and no proof', async (t) => {
+test('fails without proof if the plug reports off while its node still responds', async (t) => {
   const { b } = bench(t);
   await assert.rejects(
     b.run(powerOffManually(b.context, wanted('pve1'))),
@@ -115,7 +115,7 @@ test('a plug that says off while its node goes on answering: failed, and no proo
   assert.equal(known(b), 0);
 });
 
-test('the same where the only endpoint is another node', async (t) => {
+test('tests a plug even if the only endpoint is another node', async (t) => {
   const { b, plug } = bench(t);
   const api = b.context.apis.get('home');
   assert.ok(api !== undefined);
@@ -132,7 +132,7 @@ test('the same where the only endpoint is another node', async (t) => {
   assert.equal(known(b), 1);
 });
 
-test('off by its own API: told to, silent, and no proof', async (t) => {
+test('a shutdown through the API is not proof that the node is off', async (t) => {
   const { b, plug } = bench(t);
   assert.match(
     await b.run(powerOffManually(b.context, wanted('home/pve1', 'pve'))),
@@ -141,7 +141,7 @@ test('off by its own API: told to, silent, and no proof', async (t) => {
   assert.deepEqual([b.pve.writes, plug.orders], [['shutdown pve1'], []]);
 });
 
-test('a plug that takes no order: failed, with what it said', async (t) => {
+test('fails with the plug’s status if the plug ignores the command', async (t) => {
   const { b, plug } = bench(t);
   plug.onOff = () => undefined;
   await assert.rejects(
@@ -150,7 +150,7 @@ test('a plug that takes no order: failed, with what it said', async (t) => {
   );
 });
 
-test('on: nothing of it can switch on', async (t) => {
+test('refuses to power on if no driver supports it', async (t) => {
   const { b } = bench(t);
   await assert.rejects(b.run(powerOnManually(b.context, wanted('pve1'))), /no driver of it can switch on/);
 });
@@ -166,7 +166,7 @@ const SSH: readonly (readonly [string, ShellResult, 'on' | 'unknown', RegExp])[]
   ['lost', { kind: 'unknown', why: 'the connection was lost' }, 'unknown', /lost, which proves nothing/],
 ];
 for (const [what, result, power, detail] of SSH)
-  test(`ssh, ${what}: ${power}, and never off`, async (t) => {
+  test(`the ssh driver reports ${power}, never off, if the shell is ${what}`, async (t) => {
     const { b } = bench(t);
     const api = b.context.apis.get('home');
     assert.ok(api !== undefined);

@@ -42,14 +42,14 @@ function driver(t: TestContext, port: number, patch: Partial<HttpFence> = {}) {
 }
 
 const reads: readonly (readonly [string, 'on' | 'off' | 'unknown', RegExp, Answer])[] = [
-  ['the field says off', 'off', /^relay\.power=off$/, json({ relay: { power: 'off' } })],
-  ['the field says on', 'on', /^relay\.power=on$/, json({ relay: { power: 'on' } })],
-  ['the field says anything else', 'on', /=standby/, json({ relay: { power: 'standby' } })],
-  ['another type of off', 'on', /=false/, json({ relay: { power: false } })],
+  ['the field is off', 'off', /^relay\.power=off$/, json({ relay: { power: 'off' } })],
+  ['the field is on', 'on', /^relay\.power=on$/, json({ relay: { power: 'on' } })],
+  ['the field has another value', 'on', /=standby/, json({ relay: { power: 'standby' } })],
+  ['the field has another type', 'on', /=false/, json({ relay: { power: false } })],
   ['the field is missing', 'unknown', /no field relay\.power/, json({ relay: {} })],
-  ['the field is no scalar', 'unknown', /no field/, json({ relay: { power: ['off'] } })],
-  ['the field is inherited, not there', 'unknown', /no field/, json({})],
-  ['no JSON', 'unknown', /no field/, (_, response) => response.end('off')],
+  ['the field is not a scalar', 'unknown', /no field/, json({ relay: { power: ['off'] } })],
+  ['the parent field is missing', 'unknown', /no field/, json({})],
+  ['invalid JSON', 'unknown', /no field/, (_, response) => response.end('off')],
   ['an error', 'unknown', /answers 500/, json({ relay: { power: 'off' } }, 500)],
   [
     'a redirect',
@@ -57,26 +57,36 @@ const reads: readonly (readonly [string, 'on' | 'off' | 'unknown', RegExp, Answe
     /answers 302/,
     (_, response) => response.writeHead(302, { location: '/x' }).end(),
   ],
-  ['not allowed', 'unknown', /wants a password \(401\)/, json({}, 401)],
-  ['silence', 'unknown', /no answer within 300 ms/, () => undefined],
-  ['half an answer', 'unknown', /./, (_, response) => void (response.write('{"relay":'), response.destroy())],
-  ['far too much', 'unknown', /too long for a plug/, (_, response) => response.end('x'.repeat(100_000))],
+  ['unauthorized', 'unknown', /wants a password \(401\)/, json({}, 401)],
+  ['no response', 'unknown', /no answer within 300 ms/, () => undefined],
+  [
+    'a truncated response',
+    'unknown',
+    /./,
+    (_, response) => void (response.write('{"relay":'), response.destroy()),
+  ],
+  [
+    'an oversized response',
+    'unknown',
+    /too long for a plug/,
+    (_, response) => response.end('x'.repeat(100_000)),
+  ],
 ];
 for (const [what, power, detail, answer] of reads)
   test(`status ${power}: ${what}`, async (t) => {
-    const given = what === 'silence' ? { timeoutMs: 300 } : {};
+    const given = what === 'no response' ? { timeoutMs: 300 } : {};
     const read = await (await plug(t, answer, given)).status();
     assert.equal(read.power, power, read.detail);
     assert.match(read.detail, detail);
   });
 
-test('status of a plug that is not there is unknown, and never throws', async (t) => {
+test('the status of an unreachable plug is unknown, and does not throw', async (t) => {
   const read = await driver(t, await closedPort()).status();
   assert.equal(read.power, 'unknown');
   assert.match(read.detail, /^127\.0\.0\.1:\d+: /);
 });
 
-test('numbers and booleans are compared as such', async (t) => {
+test('compares numbers and booleans by type', async (t) => {
   const status = { url: '', method: 'GET', field: 'on', off: false } as const;
   const server = createServer(json({ on: false }));
   const port = await listen(t, server);
@@ -84,7 +94,7 @@ test('numbers and booleans are compared as such', async (t) => {
   assert.equal(read.power, 'off');
 });
 
-test('off is the configured call, once, with its body and the credentials', async (t) => {
+test('off sends the configured request once, with its body and the credentials', async (t) => {
   const seen: string[] = [];
   const fence = await plug(
     t,
@@ -105,7 +115,7 @@ test('off is the configured call, once, with its body and the credentials', asyn
   assert.deepEqual(seen, [`POST /relay?turn=off Basic ${basic} application/json {"on":false}`]);
 });
 
-test('an order that is not taken throws, and names the plug, not the credentials', async (t) => {
+test('the error of a rejected command names the plug, but not the credentials', async (t) => {
   const fence = await plug(t, json({}, 403), { user: 'admin', password: { kind: 'env', name: 'PLUG' } });
   await assert.rejects(fence.off(), (error: Error) => {
     assert.match(error.message, /the plug at 127\.0\.0\.1:\d+ does not take the order: it answers 403/);
@@ -115,7 +125,7 @@ test('an order that is not taken throws, and names the plug, not the credentials
   });
 });
 
-test('a missing secret sends nothing', async (t) => {
+test('sends nothing if the secret is missing', async (t) => {
   let calls = 0;
   const fence = await plug(t, (_, response) => void ((calls += 1), response.end('{}')), {
     user: 'admin',

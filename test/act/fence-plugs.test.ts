@@ -1,4 +1,4 @@
-/** Tests Shelly, Tasmota and a node with two supplies, against real HTTP servers that answer as the devices' manuals say. */
+/** Tests Shelly, Tasmota and a node with two power supplies, against HTTP servers that follow the devices' manuals. */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
@@ -45,7 +45,7 @@ function only(t: TestContext, yaml: string): PowerSwitch {
 
 interface Device {
   on: boolean;
-  /** The device accepts orders but does nothing. */
+  /** The device accepts commands but does nothing. */
   stuck: boolean;
   readonly asked: string[];
   readonly address: string;
@@ -112,7 +112,7 @@ function loggedIn({ headers, method, url }: IncomingMessage, secret: string): bo
 }
 
 interface TasmotaSettings {
-  /** The number of the relay that feeds the node, and of how many. */
+  /** The number of the relay that powers the node. `relays` is the total. */
   readonly relay?: number;
   readonly relays?: number;
   /** The field is POWER1 although there is only one relay. */
@@ -182,13 +182,13 @@ const DEVICES: readonly (readonly [string, Serve, (at: string) => string, RegExp
   ],
   ['Tasmota', tasmota(), (at) => `{ tasmota: { host: "${at}" } }`, /^tasmota POWER=OFF$/],
   [
-    'Tasmota by a name that it does not know itself',
+    'Tasmota under a host name that it does not know',
     tasmota(),
     (at) => `{ tasmota: { host: "${at.replace('127.0.0.1', 'localhost')}" } }`,
     /^tasmota POWER=OFF$/,
   ],
   [
-    'Tasmota with one relay that is named',
+    'Tasmota with one relay and an explicit relay number',
     tasmota(),
     (at) => `{ tasmota: { host: "${at}", relay: 1 } }`,
     /^tasmota POWER=OFF$/,
@@ -200,7 +200,7 @@ const DEVICES: readonly (readonly [string, Serve, (at: string) => string, RegExp
     /^tasmota POWER1=OFF$/,
   ],
   [
-    'Tasmota with other words for on and off',
+    'Tasmota with custom state texts',
     tasmota({ words: ['Aus', 'An'] }),
     (at) => `{ tasmota: { host: "${at}" } }`,
     /^tasmota POWER=Aus$/,
@@ -220,7 +220,7 @@ const DEVICES: readonly (readonly [string, Serve, (at: string) => string, RegExp
   ['a plug behind Home Assistant', homeAssistant(), (at) => behindHomeAssistant(at), /^http state=off$/],
 ];
 for (const [what, serve, yaml, detail] of DEVICES)
-  test(`${what}: read, switched off, read back, and on again by a person`, async (t) => {
+  test(`${what}: reads the status, powers off, and powers on again`, async (t) => {
     const plug = await device(t, serve);
     const fence = only(t, yaml(plug.address));
     assert.equal((await fence.status()).power, 'on');
@@ -231,10 +231,10 @@ for (const [what, serve, yaml, detail] of DEVICES)
     assert.match(`${fence.name} ${read.detail}`, detail);
     await fence.on?.();
     assert.equal((await fence.status()).power, 'on');
-    assert.doesNotMatch(plug.asked.join(), new RegExp(password('plug')), 'no secret in an address');
+    assert.doesNotMatch(plug.asked.join(), new RegExp(password('plug')), 'no URL contains the secret');
   });
 
-test('a Shelly that wants a password and gets none, or a wrong one: unknown, and why; nothing is switched', async (t) => {
+test('a Shelly with a missing or wrong password reports unknown with the reason, and is not switched', async (t) => {
   const plug = await device(t, gen2('another'));
   const none = only(t, `{ shelly: { host: "${plug.address}", gen: 2 } }`);
   assert.match((await none.status()).detail, /it wants a password \(401\)$/);
@@ -246,50 +246,50 @@ test('a Shelly that wants a password and gets none, or a wrong one: unknown, and
 
 const UNKNOWN: readonly (readonly [string, Serve, (at: string) => string, RegExp])[] = [
   [
-    'several relays, and none is named',
+    'several relays without a relay number',
     tasmota({ relay: 2, relays: 2 }),
     (at) => `{ tasmota: { host: "${at}" } }`,
     /it has several relays: say with `relay` which/,
   ],
   [
-    'a relay that it does not have',
+    'a relay that does not exist',
     tasmota(),
     (at) => `{ tasmota: { host: "${at}", relay: 2 } }`,
     /its answer has no field POWER2/,
   ],
   [
-    'one word for on and off',
+    'the same state text for on and off',
     tasmota({ words: ['OFF', 'OFF'] }),
     (at) => `{ tasmota: { host: "${at}" } }`,
     /its words for on and off are the same/,
   ],
   [
-    'a plug that Home Assistant does not reach',
+    'a plug that Home Assistant cannot reach',
     homeAssistant(() => ({ state: 'unavailable' })),
     (at) => behindHomeAssistant(at),
     /^state=unavailable$/,
   ],
   [
-    'a plug that never says how it is',
+    'a plug whose state is only assumed',
     homeAssistant(() => ({ state: 'off', attributes: { assumed_state: true } })),
     (at) => behindHomeAssistant(at),
     /^state=off, which Home Assistant only assumes$/,
   ],
   [
-    'a token that it does not know',
+    'an invalid token',
     homeAssistant(),
     (at) => behindHomeAssistant(at, 'token: env:OTHER'),
     /it refuses the token \(401\)$/,
   ],
   [
-    'another header than the one that it wants',
+    'the wrong authentication header',
     homeAssistant(),
     (at) => behindHomeAssistant(at, 'headers: { X-Api-Key: env:PLUG }'),
     /it refuses what the headers say \(401\)$/,
   ],
 ];
 for (const [what, serve, yaml, detail] of UNKNOWN)
-  test(`not known, and not off: ${what}`, async (t) => {
+  test(`status is unknown, not off: ${what}`, async (t) => {
     const plug = await device(t, serve);
     plug.on = false;
     const read = await only(t, yaml(plug.address)).status();
@@ -297,7 +297,7 @@ for (const [what, serve, yaml, detail] of UNKNOWN)
     assert.match(read.detail, detail);
   });
 
-test('words that are swapped: off is what the device calls off', async (t) => {
+test('uses the device’s own text for off, even if the state texts are swapped', async (t) => {
   const plug = await device(t, tasmota({ words: ['ON', 'OFF'] }));
   const fence = only(t, `{ tasmota: { host: "${plug.address}" } }`);
   assert.equal((await fence.status()).power, 'on');
@@ -305,7 +305,7 @@ test('words that are swapped: off is what the device calls off', async (t) => {
   assert.deepEqual(await fence.status(), { power: 'off', detail: 'POWER=ON' });
 });
 
-test('a header with a secret is sent as it is', async (t) => {
+test('sends a secret header unchanged', async (t) => {
   const keys: unknown[] = [];
   const plug = await device(t, (_, request) => {
     keys.push(request.headers['x-kvmd-passwd']);
@@ -319,13 +319,13 @@ test('a header with a secret is sent as it is', async (t) => {
   assert.deepEqual(keys, [password('plug')]);
 });
 
-test('the wrong generation: no field, or an error, and never "off"', async (t) => {
+test('the wrong Shelly generation reports unknown, never off', async (t) => {
   const plug = await device(t, gen2(null));
   const fence = only(t, `{ shelly: { host: "${plug.address}", gen: 1 } }`);
   assert.equal((await fence.status()).power, 'unknown');
 });
 
-test('digest: the example of RFC 7616 (section 3.9.1), and what is not known here', () => {
+test('digest authentication matches RFC 7616 (section 3.9.1), and rejects unsupported challenges', () => {
   const request = {
     challenge:
       'Digest realm="http-auth@example.org", qop="auth, auth-int", algorithm=SHA-256, nonce="7ypf/xlj9XXwfDPEoM4URrv/xwf94BcCAzFZH4GiTo0v", opaque="FQhe/qaU925kfnzjCev0ciny7QMkPqMAFRtzCUYo5tdS"',
@@ -351,7 +351,7 @@ test('digest: the example of RFC 7616 (section 3.9.1), and what is not known her
     assert.equal(digestAuthorization({ ...request, challenge }), null);
 });
 
-test('two supplies: off only when both read off; both are ordered, whatever the first one says', async (t) => {
+test('a node with two power supplies is off only if both plugs report off', async (t) => {
   const [left, right] = [await device(t, gen2(null)), await device(t, tasmota())];
   const fence = only(
     t,
@@ -371,7 +371,7 @@ test('two supplies: off only when both read off; both are ordered, whatever the 
   assert.deepEqual([left.on, right.on], [true, true]);
 });
 
-test('two supplies, one plug silent: unknown, and the other one is switched all the same', async (t) => {
+test('switches the second plug even if the first does not respond, and reports unknown', async (t) => {
   const left = await device(t, gen2(null));
   const fence = only(
     t,
@@ -382,7 +382,7 @@ test('two supplies, one plug silent: unknown, and the other one is switched all 
   assert.equal((await fence.status()).power, 'unknown');
 });
 
-test('rule 5, never powered on: what automatic code gets can not switch on', (t) => {
+test('the drivers for automatic fencing cannot power on (invariant 5)', (t) => {
   const every = configs(
     t,
     '{ shelly: { host: a, gen: 2 } }, { tasmota: { host: b } }, { http: { on: "http://c/on", off: "http://c/off", status: { url: "http://c/", field: x, off: 0 } } }, { agent: { name: fence_ipmilan } }, { redfish: { url: "https://d", user: u, password: env:PLUG } }, { all: [{ tasmota: { host: e } }, { tasmota: { host: f } }] }, manual',
@@ -415,7 +415,7 @@ const AFTER_A_CUT: readonly (readonly [string, string, object, string[]])[] = [
   ['{ tasmota: { host: "AT" } }', '/cm?cmnd=PowerOnState', { Command: 'Unknown' }, []],
 ];
 for (const [yaml, path, says, expected] of AFTER_A_CUT)
-  test(`after a power cut: ${JSON.stringify(says)}`, async (t) => {
+  test(`reads the power-on behavior from ${JSON.stringify(says)}`, async (t) => {
     const plug = await device(t, () => says);
     const { powerOnSettings: found, staysOff } = await readPowerOnBehavior(
       configs(t, yaml.replace('AT', plug.address)),

@@ -20,7 +20,7 @@ interface Controller {
   power: string | null;
   systems: string[];
   readonly requests: string[];
-  /** When it returns true, it has answered in place of the controller. */
+  /** Returns true if it has responded in place of the controller. */
   instead: (request: IncomingMessage, response: ServerResponse) => boolean;
 }
 
@@ -76,7 +76,7 @@ async function controller(t: TestContext, patch: Partial<RedfishFence> = {}) {
   return { bmc, driver, port };
 }
 
-test('on, switched off by the link that the controller gives, off; off again sends no order', async (t) => {
+test('powers off through the controller’s reset link, and sends no command if already off', async (t) => {
   const { bmc, driver } = await controller(t);
   assert.deepEqual(await driver.status(), { power: 'on', detail: 'PowerState=On' });
   await driver.off();
@@ -86,7 +86,7 @@ test('on, switched off by the link that the controller gives, off; off again sen
   assert.equal(bmc.requests.filter((r) => r.startsWith('POST')).length, 1);
 });
 
-test('anything but Off is not off, and a missing state is not known', async (t) => {
+test('only PowerState=Off counts as off, and a missing state is unknown', async (t) => {
   const { bmc, driver } = await controller(t);
   for (const state of ['PoweringOff', 'PoweringOn', 'Paused', 'off']) {
     bmc.power = state;
@@ -96,7 +96,7 @@ test('anything but Off is not off, and a missing state is not known', async (t) 
   assert.equal((await driver.status()).power, 'unknown');
 });
 
-test('of several machines one has to be named', async (t) => {
+test('requires `system` if the controller has several systems', async (t) => {
   const { bmc, driver } = await controller(t);
   bmc.systems = ['a', 'b'];
   const read = await driver.status();
@@ -109,7 +109,7 @@ test('of several machines one has to be named', async (t) => {
   assert.deepEqual(named.bmc.requests, ['GET /redfish/v1/Systems/b']);
 });
 
-test('another certificate than the pinned one: the password is not sent', async (t) => {
+test('does not send the password if the certificate differs from the pinned one', async (t) => {
   const { bmc, driver } = await controller(t, {
     tls: { kind: 'fingerprint', sha256: ['00:'.repeat(31) + '00'] },
   });
@@ -125,33 +125,33 @@ const answers: readonly (readonly [string, RegExp, (response: ServerResponse) =>
   ['a web page', /is not JSON/, (r) => r.end('<html>')],
   ['other JSON', /is not Redfish/, (r) => r.end('[]')],
   ['an error', /answers 500 to \/redfish\/v1\/Systems/, (r) => r.writeHead(500).end()],
-  ['silence', /no answer within /, () => undefined],
-  ['endless words', /too long/, (r) => r.end('x'.repeat(1_100_000))],
+  ['no response', /no answer within /, () => undefined],
+  ['an oversized response', /too long/, (r) => r.end('x'.repeat(1_100_000))],
   [
-    'a redirect to another machine',
+    'a redirect to another host',
     /sends on to another machine, https:\/\/evil\.example, which gets no password/,
     (r) => r.writeHead(308, { location: 'https://evil.example/redfish/v1/Systems/' }).end(),
   ],
   [
-    'a redirect to the same machine without encryption',
+    'a redirect to the same host without encryption',
     /sends on to another machine, http:/,
     (r) => r.writeHead(302, { location: `http://${r.req.headers.host ?? ''}/redfish/v1/Systems/` }).end(),
   ],
-  ['a redirect to nowhere', /sends .* on to no address/, (r) => r.writeHead(301).end()],
+  ['a redirect without a location', /sends .* on to no address/, (r) => r.writeHead(301).end()],
   [
-    'redirects without an end',
+    'endless redirects',
     /on and on to other addresses/,
     (r) => r.writeHead(308, { location: `${r.req.url ?? ''}/` }).end(),
   ],
   [
-    'a link to another machine',
+    'a link to another host',
     /points to another machine/,
     (r) => r.end(JSON.stringify({ Members: [{ '@odata.id': '//evil.example/redfish' }] })),
   ],
 ];
 for (const [what, detail, answer] of answers)
-  test(`not known, and not off: ${what}`, async (t) => {
-    const { bmc, driver } = await controller(t, what === 'silence' ? { timeoutMs: 500 } : {});
+  test(`status is unknown, not off: ${what}`, async (t) => {
+    const { bmc, driver } = await controller(t, what === 'no response' ? { timeoutMs: 500 } : {});
     bmc.instead = (_, response) => {
       answer(response);
       return true;
@@ -167,7 +167,7 @@ for (const [what, detail, answer] of answers)
     });
   });
 
-/** iLO 4, 5 and 6 answer 308 to every address without a slash at its end; the links in their answers have one. */
+/** iLO 4, 5 and 6 respond with 308 to every URL without a trailing slash; the links in their responses have one. */
 const ilo: Controller['instead'] = (request, response) => {
   const url = request.url ?? '';
   if (url.endsWith('/')) return false;
@@ -175,7 +175,7 @@ const ilo: Controller['instead'] = (request, response) => {
   return true;
 };
 
-test('a controller that sends on to the address with a slash: read, switched off, read back', async (t) => {
+test('follows redirects to URLs with a trailing slash', async (t) => {
   for (const patch of [{}, { system: '1' }]) {
     const { bmc, driver } = await controller(t, patch);
     bmc.instead = ilo;
@@ -189,7 +189,7 @@ test('a controller that sends on to the address with a slash: read, switched off
   }
 });
 
-test('an order is not given again where a redirect may mean that it was taken', async (t) => {
+test('does not repeat a command after a redirect that may mean success', async (t) => {
   const { bmc, driver } = await controller(t);
   bmc.instead = (request, response) => {
     if (request.method !== 'POST') return false;
@@ -200,7 +200,7 @@ test('an order is not given again where a redirect may mean that it was taken', 
   assert.equal(bmc.requests.filter((each) => each.startsWith('POST')).length, 1);
 });
 
-test('machines that are listed elsewhere are found by the root, also by their name', async (t) => {
+test('finds systems at other paths through the service root, also by name', async (t) => {
   const elsewhere: Controller['instead'] = (request, response) => {
     const answer = {
       '/redfish/v1/': { Systems: { '@odata.id': '/redfish/v1/ComputerSystems' } },
@@ -226,7 +226,7 @@ test('machines that are listed elsewhere are found by the root, also by their na
   assert.match(wrong.detail, /it knows no machine middle, but left one, right$/);
 });
 
-test('one machine on the first page of a longer list is not the only one', async (t) => {
+test('does not take the first page of a longer list for a single system', async (t) => {
   const { bmc, driver } = await controller(t);
   bmc.instead = (request, response) => {
     if (request.url !== '/redfish/v1/Systems') return false;
@@ -241,7 +241,7 @@ test('one machine on the first page of a longer list is not the only one', async
   );
 });
 
-test('the genuine fence_redfish and this driver read the same of one controller', async (t) => {
+test('the driver reads the same status as the real fence_redfish', async (t) => {
   if (!existsSync('/usr/sbin/fence_redfish')) {
     assert.equal(process.env['CI'], undefined, 'CI installs fence-agents');
     return t.skip('no /usr/sbin/fence_redfish here (Debian: fence-agents)');

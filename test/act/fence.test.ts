@@ -29,7 +29,7 @@ async function cutOff(b: ActBench): Promise<void> {
   await b.clock.advance(20_000);
 }
 
-test('a node that is cut off is powered off, and believed only by what the plug reads back', async (t) => {
+test('fences an isolated node, and reads the result back from the plug', async (t) => {
   const { bench: b, plug, fence } = await bench(t);
   await cutOff(b);
   assert.match(await fence(), /pve1 is off: http has read back power=off/);
@@ -37,20 +37,20 @@ test('a node that is cut off is powered off, and believed only by what the plug 
   assert.deepEqual(b.context.state.read().fenced['home/pve1']?.othersOnline, ['pve2', 'pve3']);
 });
 
-test('one that reads off already is left alone', async (t) => {
+test('sends no command to a plug that already reports off', async (t) => {
   const { plug, fence } = await bench(t);
   plug.power = 'off';
   assert.match(await fence(), /off already/);
   assert.deepEqual(plug.orders, []);
 });
 
-test('a living node is never powered off', async (t) => {
+test('never powers off an online node', async (t) => {
   const { plug, fence } = await bench(t);
   await assert.rejects(fence(), /BlockedError: pve1 is not powered off: no node with quorum calls/);
   assert.deepEqual(plug.orders, []);
 });
 
-test('a plug that takes the order and goes on reading on: blocked, after half a minute', async (t) => {
+test('is blocked after 30 s if the plug accepts the command but still reports on', async (t) => {
   const { bench: b, plug, fence } = await bench(t);
   await cutOff(b);
   plug.onOff = () => undefined;
@@ -63,12 +63,12 @@ test('a plug that takes the order and goes on reading on: blocked, after half a 
   assert.equal(plug.orders.length, 1);
 });
 
-/** Begins another failover from the same node, in this process or another. */
+/** Starts another failover from the same node, in this process or another. */
 function another(b: ActBench): Promise<string> {
   return fenceNode(b.context, { ...b.guest, name: 'web' }, { cluster: 'home', node: 'pve1' });
 }
 
-test('one fence for all failovers of a node: the others wait for it, and give no order', async (t) => {
+test('failovers from the same node share one fence attempt', async (t) => {
   const { bench: b, plug } = await bench(t);
   await cutOff(b);
   plug.onOff = () => {
@@ -83,7 +83,7 @@ test('one fence for all failovers of a node: the others wait for it, and give no
   assert.equal(b.context.state.read().fenced['home/pve1']?.trying, undefined);
 });
 
-test('… and when it does not help, they do not try it again at once', async (t) => {
+test('failovers that waited for a failed fence attempt do not repeat it at once', async (t) => {
   const { bench: b, plug } = await bench(t);
   await cutOff(b);
   plug.onOff = () => undefined;
@@ -94,10 +94,10 @@ test('… and when it does not help, they do not try it again at once', async (t
   const second = assert.rejects(another(b), /pve1 is still on after the failover of dns has tried/);
   await b.run(Promise.all([first, second]));
   assert.equal(plug.orders.length, 1);
-  await assert.rejects(b.run(another(b)), /could not be powered off/, 'later they may');
+  await assert.rejects(b.run(another(b)), /could not be powered off/, 'a later attempt is allowed');
 });
 
-test('… nor do they wait for ever for one that has died', async (t) => {
+test('a failover stops waiting for the fence attempt of a process that has exited', async (t) => {
   const { bench: b, plug } = await bench(t);
   await cutOff(b);
   const record = { at: b.clock.now(), othersOnline: [], failed: 1 };
@@ -109,14 +109,14 @@ test('… nor do they wait for ever for one that has died', async (t) => {
   assert.deepEqual(plug.orders, ['off']);
 });
 
-test('an order whose answer is no use: what counts is what the plug reads back', async (t) => {
+test('trusts the plug’s status even if the command returned an error', async (t) => {
   const { bench: b, plug, fence } = await bench(t);
   await cutOff(b);
   plug.confused = true;
   assert.match(await fence(), /pve1 is off: http has read back power=off/);
 });
 
-test('the whole way: cut off, counted, fenced, failed over; never two', async (t) => {
+test('fences an isolated node and fails over without split-brain', async (t) => {
   const { bench: b, plug } = await bench(t);
   await cutOff(b);
   await b.fail();
@@ -128,7 +128,7 @@ test('the whole way: cut off, counted, fenced, failed over; never two', async (t
   assert.deepEqual(b.pve.copies(), ['pve2/1000101']);
 });
 
-test('the wrong plug: another node goes down instead, and everything stops', async (t) => {
+test('stops the failover if the plug powers off the wrong node', async (t) => {
   const { bench: b, plug } = await bench(t);
   await cutOff(b);
   plug.onOff = () => {
@@ -138,7 +138,7 @@ test('the wrong plug: another node goes down instead, and everything stops', asy
   await b.fail();
   const { outcome } = await b.act();
   assert.notEqual(outcome.status, 'done');
-  assert.deepEqual(b.pve.copies(), ['pve1/101'], 'the original, cut off, runs on alone');
+  assert.deepEqual(b.pve.copies(), ['pve1/101'], 'only the isolated original is running');
   assert.deepEqual(b.pve.violations, []);
   assert.deepEqual(reconcileFindings(b.context, await seen(b), new Map()), []);
 });
@@ -155,7 +155,7 @@ async function confirm(b: ActBench): Promise<void> {
   await b.run(b.context.state.update((s) => void (s.fenceConfirmed['home/pve1'] = { at, by: 'me' })));
 }
 
-async function word(b: ActBench): Promise<FenceStatus[]> {
+async function confirmations(b: ActBench): Promise<FenceStatus[]> {
   return (await seen(b)).clusters['home']?.fences ?? [];
 }
 
@@ -163,23 +163,23 @@ function manual(t: TestContext): ActBench {
   return new ActBench(t, {}, (w) => (w.fences['pve1'] = [{ driver: 'manual', validMs: HOUR }]));
 }
 
-test('a person’s word holds for its time', async (t) => {
+test('a confirmation expires after its validity period', async (t) => {
   const b = manual(t);
   await b.look();
   b.pve.kill('pve1');
-  assert.deepEqual(await word(b), []);
+  assert.deepEqual(await confirmations(b), []);
   await confirm(b);
   assert.deepEqual(
-    (await word(b)).map((f) => `${f.driver} ${f.power} ${f.detail}`),
+    (await confirmations(b)).map((f) => `${f.driver} ${f.power} ${f.detail}`),
     ['manual off confirmed by me'],
   );
   await b.clock.advance(HOUR - MINUTE);
-  assert.equal((await word(b)).length, 1);
+  assert.equal((await confirmations(b)).length, 1);
   await b.clock.advance(MINUTE);
-  assert.deepEqual(await word(b), []);
+  assert.deepEqual(await confirmations(b), []);
 });
 
-test('a person’s word was said of that outage: once the node has been seen, it is void', async (t) => {
+test('a confirmation is void once the node has been seen online', async (t) => {
   const b = manual(t);
   await b.look();
   b.pve.kill('pve1');
@@ -191,29 +191,29 @@ test('a person’s word was said of that outage: once the node has been seen, it
   await b.look();
   await b.clock.advance(MINUTE);
   await cutOff(b);
-  assert.deepEqual(await word(b), [], 'the node is cut off now, and runs');
+  assert.deepEqual(await confirmations(b), [], 'the node is isolated now, but running');
 });
 
-test('a word given while the cluster still lists the dead node as online holds', async (t) => {
+test('a confirmation is valid even if the cluster still lists the failed node as online', async (t) => {
   const b = manual(t);
   await b.look();
   await confirm(b);
   await b.clock.advance(5000);
   await b.look();
   b.pve.kill('pve1');
-  assert.equal((await word(b)).length, 1);
+  assert.equal((await confirmations(b)).length, 1);
 });
 
-test('a word from the future, the clock was set back, is void', async (t) => {
+test('a confirmation with a future timestamp is void', async (t) => {
   const b = manual(t);
   await b.look();
   b.pve.kill('pve1');
   const at = b.clock.now() + HOUR;
   await b.run(b.context.state.update((s) => void (s.fenceConfirmed['home/pve1'] = { at, by: 'me' })));
-  assert.deepEqual(await word(b), []);
+  assert.deepEqual(await confirmations(b), []);
 });
 
-test('a copy that lost its tag is seen: whatever is on a vmid for copies is read', async (t) => {
+test('reads every guest in the vmid range of copies, even without the tag', async (t) => {
   const b = new ActBench(t);
   await b.run(b.pve.restore('pve2', 1_000_101, { description: 'mine', unique: true }));
   const view = (await seen(b)).clusters['home'];

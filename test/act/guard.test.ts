@@ -1,4 +1,4 @@
-/** Tests the inert guard: with a group on 8.x, with a rule on 9.x. There is never a plain `disabled` entry. */
+/** Tests the autostart block: an HA group on 8.x, an HA rule on 9.x. There is never a plain `disabled` entry. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { removeGuard, setGuard } from '../../lib/act/original/ha-guard.ts';
@@ -39,14 +39,14 @@ async function addRule(bench: ActBench, rule: Readonly<Record<string, string>>):
   for (const sid of sids) await admin(bench, 'DELETE', `/cluster/ha/resources/${sid}`, { purge: '0' });
 }
 
-interface Told {
+interface HaSettings {
   readonly ha: readonly HaEntry[];
   readonly groups: readonly HaGroup[];
   readonly rules: readonly HaRule[];
 }
 
 /** Reads all settings of the HA manager. 8.x has no rules, and 9.x no groups once they are migrated. */
-async function read({ api }: ActBench): Promise<Told> {
+async function read({ api }: ActBench): Promise<HaSettings> {
   const none = (): never[] => [];
   return {
     ha: await api.haResources(),
@@ -55,17 +55,17 @@ async function read({ api }: ActBench): Promise<Told> {
   };
 }
 
-const told = (bench: ActBench): Promise<Told> => bench.run(read(bench));
+const settings = (bench: ActBench): Promise<HaSettings> => bench.run(read(bench));
 const set = (bench: ActBench, by = 'op-1', which = ORIGINAL): Promise<string> =>
   bench.run(setGuard(bench.context, bench.api, which, by));
 const remove = (bench: ActBench, which = ORIGINAL, by?: string): Promise<boolean> =>
   bench.run(removeGuard(bench.context, bench.api, which, by));
 
 /**
- * Entries that would move their container to a living node within a minute (PROXMOX.md, “Keep a dead node’s container from
- * starting”).
+ * Entries that would move their container to an online node within a minute
+ * (docs/proxmox.md, “Autostart block”).
  */
-function plain({ ha, groups, rules }: Told): string[] {
+function plain({ ha, groups, rules }: HaSettings): string[] {
   return ha
     .filter(({ sid, state, group }) => {
       const restricted = groups.some((g) => g.group === group && g.restricted && g.nodes.join() === 'pve1');
@@ -75,11 +75,11 @@ function plain({ ha, groups, rules }: Told): string[] {
     .map(({ sid, state }) => `${sid} ${state}`);
 }
 
-test('the guard is an entry that is disabled, in a group of that node alone; a second time nothing is written', async (t) => {
+test('the autostart block is a disabled entry in a single-node group, and setting it is idempotent', async (t) => {
   const bench = await eight(t);
   for (let twice = 0; twice < 2; twice += 1) await set(bench);
   assert.deepEqual(bench.pve.writes, ['create group pw-guard-pve1', 'create ha ct:101']);
-  const { groups, ha } = await told(bench);
+  const { groups, ha } = await settings(bench);
   assert.deepEqual(groups, [{ group: 'pw-guard-pve1', nodes: ['pve1'], restricted: true }]);
   assert.deepEqual(
     ha.map(({ sid, state, group }) => ({ sid, state, group })),
@@ -87,7 +87,7 @@ test('the guard is an entry that is disabled, in a group of that node alone; a s
   );
 });
 
-test('a group of that name that is not ours is not used', async (t) => {
+test('does not use a foreign group with the same name', async (t) => {
   for (const spoilt of [{ restricted: '0' }, { nodes: 'pve2' }, { nodes: 'pve1,pve2' }]) {
     const bench = await eight(t);
     const group = { group: 'pw-guard-pve1', nodes: 'pve1', restricted: '1', ...spoilt };
@@ -97,24 +97,24 @@ test('a group of that name that is not ours is not used', async (t) => {
   }
 });
 
-test('a guard that does not read back as it was set is no guard', async (t) => {
+test('rejects an autostart block that reads back differently', async (t) => {
   const bench = await eight(t);
   await admin(bench, 'POST', '/cluster/ha/resources', { sid: 'ct:101', state: 'started' });
   await assert.rejects(set(bench), /reads back as started in no group/);
 });
 
-test('removing: the entry, and the group when nothing else is in it', async (t) => {
+test('removal deletes the entry, and the group once it is empty', async (t) => {
   const bench = await eight(t);
   await set(bench);
   await set(bench, 'op-2', ANOTHER);
   assert.equal(await remove(bench), true);
-  assert.equal((await told(bench)).groups.length, 1);
+  assert.equal((await settings(bench)).groups.length, 1);
   assert.equal(await remove(bench, ANOTHER), true);
-  assert.deepEqual(await told(bench), { ha: [], groups: [], rules: [] });
+  assert.deepEqual(await settings(bench), { ha: [], groups: [], rules: [] });
   assert.equal(await remove(bench), false);
 });
 
-test('removing leaves alone what is in another group, and what another operation has set', async (t) => {
+test('removal skips entries in other groups, and those of other operations', async (t) => {
   const bench = await eight(t);
   await admin(bench, 'POST', '/cluster/ha/groups', { group: 'theirs', nodes: 'pve1' });
   await admin(bench, 'POST', '/cluster/ha/resources', { sid: 'ct:101', state: 'disabled', group: 'theirs' });
@@ -122,10 +122,10 @@ test('removing leaves alone what is in another group, and what another operation
   await admin(bench, 'DELETE', '/cluster/ha/resources/ct:101');
   await set(bench);
   assert.equal(await remove(bench, ORIGINAL, 'op-2'), false);
-  assert.equal((await told(bench)).ha.length, 1);
+  assert.equal((await settings(bench)).ha.length, 1);
 });
 
-test('on 9.x: ignored first, then the strict rule, then disabled; a second time nothing is written', async (t) => {
+test('on 9.x the entry is created as ignored, and disabled once its strict rule exists', async (t) => {
   const bench = await nine(t);
   for (let twice = 0; twice < 2; twice += 1) await set(bench);
   assert.deepEqual(bench.pve.writes, [
@@ -133,17 +133,17 @@ test('on 9.x: ignored first, then the strict rule, then disabled; a second time 
     'create rule pw-guard-pve1-101',
     'set ha ct:101 disabled',
   ]);
-  assert.ok((await told(bench)).rules.some((rule) => isStrictRule(rule, ORIGINAL)));
+  assert.ok((await settings(bench)).rules.some((rule) => isStrictRule(rule, ORIGINAL)));
   bench.pve.writes.length = 0;
   assert.equal(await remove(bench), true);
   assert.deepEqual(bench.pve.writes, ['delete ha ct:101']);
-  assert.deepEqual(await told(bench), { ha: [], groups: [], rules: [] });
+  assert.deepEqual(await settings(bench), { ha: [], groups: [], rules: [] });
   assert.equal(await remove(bench), false);
 });
 
 const THEIRS = { group: 'theirs', nodes: ['pve2', 'pve3'], restricted: false };
 
-/** A cluster that was upgraded to 9.x and has a foreign group. No group is migrated as long as a node is dead. */
+/** A cluster that was upgraded to 9.x and has a foreign group. No group is migrated while a node is offline. */
 async function upgraded(t: Context): Promise<ActBench> {
   const bench = await eight(t);
   await admin(bench, 'POST', '/cluster/ha/groups', { group: 'theirs', nodes: 'pve2,pve3' });
@@ -156,7 +156,7 @@ for (const [what, made, left] of [
   ['9.x', nine, []],
   ['9.x with groups', upgraded, [THEIRS]],
 ] as const satisfies readonly (readonly [string, typeof nine, readonly unknown[]])[])
-  test(`killed before or after any write, set and removed: never a plain entry, and the next run goes on (${what})`, async (t) => {
+  test(`a kill at any write leaves no plain entry, and the next run resumes (${what})`, async (t) => {
     for (const when of ['before', 'after'] as const)
       for (let cut = 1; cut <= 8; cut += 1) {
         const bench = await made(t);
@@ -178,21 +178,21 @@ for (const [what, made, left] of [
             if (!killed) throw error;
             await work();
           }
-          assert.deepEqual(plain(await told(bench)), []);
+          assert.deepEqual(plain(await settings(bench)), []);
         };
         await attempt(() => set(bench));
         assert.deepEqual(
-          (await told(bench)).ha.map(({ sid, state }) => ({ sid, state })),
+          (await settings(bench)).ha.map(({ sid, state }) => ({ sid, state })),
           [{ sid: 'ct:101', state: 'disabled' }],
         );
         await attempt(() => remove(bench));
-        assert.deepEqual(await told(bench), { ha: [], rules: [], groups: left }, `${when} ${cut}`);
+        assert.deepEqual(await settings(bench), { ha: [], rules: [], groups: left }, `${when} ${cut}`);
       }
   });
 
 /** Migrates groups as Proxmox does once all nodes run 9.x and are online: comments and states stay as they are. */
 async function migrateGroups(bench: ActBench): Promise<void> {
-  const { ha, groups } = await told(bench);
+  const { ha, groups } = await settings(bench);
   for (const { sid } of ha) await admin(bench, 'DELETE', `/cluster/ha/resources/${sid}`);
   for (const { group } of groups) await admin(bench, 'DELETE', `/cluster/ha/groups/${group}`);
   for (const { sid, comment } of ha)
@@ -211,7 +211,7 @@ async function migrateGroups(bench: ActBench): Promise<void> {
   for (const { sid, state } of ha) await admin(bench, 'PUT', `/cluster/ha/resources/${sid}`, { state });
 }
 
-test('groups that have not been migrated yet: the guard is a group; what the migration makes of it is ours', async (t) => {
+test('uses a group until groups are migrated, and recognizes the migrated rule', async (t) => {
   const bench = await upgraded(t);
   for (let twice = 0; twice < 2; twice += 1) assert.match(await set(bench), /^guard ct:101 is in place/);
   assert.deepEqual(bench.pve.writes, [
@@ -226,10 +226,10 @@ test('groups that have not been migrated yet: the guard is a group; what the mig
   assert.match(await set(bench, 'op-2'), /^guard ct:101 is in place/);
   assert.deepEqual(bench.pve.writes, []);
   for (const which of [ORIGINAL, ANOTHER]) assert.equal(await remove(bench, which), true);
-  assert.deepEqual(await told(bench), { ha: [], rules: [], groups: [] });
+  assert.deepEqual(await settings(bench), { ha: [], rules: [], groups: [] });
 });
 
-test('half-made on 9.x: what is there of it is recognised and removed', async (t) => {
+test('recognizes and removes a partial autostart block on 9.x', async (t) => {
   const comment = 'ProxWarden guard, op-1: keeps a superseded original down';
   for (const [state, withRule] of [
     ['ignored', false],
@@ -242,11 +242,11 @@ test('half-made on 9.x: what is there of it is recognised and removed', async (t
     if (state !== null)
       await admin(bench, 'POST', '/cluster/ha/resources', { sid: 'ct:101', state, comment });
     assert.equal(await remove(bench), true);
-    assert.deepEqual(await told(bench), { ha: [], rules: [], groups: [] });
+    assert.deepEqual(await settings(bench), { ha: [], rules: [], groups: [] });
   }
 });
 
-test("on 9.x somebody else's entry stays, whatever is in it; a rule of that name that is not ours is not used", async (t) => {
+test('on 9.x, foreign entries are kept, and a foreign rule with the same name is not used', async (t) => {
   for (const state of ['started', 'disabled', 'ignored']) {
     const bench = await nine(t);
     await admin(bench, 'POST', '/cluster/ha/resources', { sid: 'ct:101', state, comment: 'theirs' });
@@ -265,6 +265,6 @@ test("on 9.x somebody else's entry stays, whatever is in it; a rule of that name
     const bench = await nine(t);
     await addRule(bench, { ...RULE, ...spoilt });
     await assert.rejects(set(bench), /the guard could start it/);
-    assert.deepEqual(plain(await told(bench)), []);
+    assert.deepEqual(plain(await settings(bench)), []);
   }
 });

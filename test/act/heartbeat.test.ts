@@ -9,13 +9,13 @@ import type { Owner } from '../../lib/state/lock/owner.ts';
 import { MINUTE } from '../decide/parts.ts';
 import { ActBench } from './bench.ts';
 
-/** A runner on another host, whose processes can't be seen from here. */
+/** The journals as opened by another ProxWarden host, whose processes are not visible from here. */
 function elsewhere(bench: ActBench): OperationStore {
   const self: Owner = { host: 'elsewhere.example', pid: 7, started: null };
   return openOperations(bench.dir, { clock: bench.clock, self });
 }
 
-test('while a step goes on, whatever it waits for, the lease is renewed every half minute', async (t) => {
+test('renews the lease every 30 s while a step runs', async (t) => {
   const bench = new ActBench(t);
   const own = bench.operation();
   const seen: number[] = [];
@@ -34,10 +34,10 @@ test('while a step goes on, whatever it waits for, the lease is renewed every ha
   assert.ok(Math.max(...seen) <= MINUTE / 2, seen.join(' '));
   const last = bench.journal(own.op.id).lease.heartbeatAt;
   await bench.clock.advance(10 * MINUTE);
-  assert.equal(bench.journal(own.op.id).lease.heartbeatAt, last, 'and not after its end');
+  assert.equal(bench.journal(own.op.id).lease.heartbeatAt, last, 'renewal stops when the step ends');
 });
 
-test('a heartbeat that can not be written ends nothing', async (t) => {
+test('a failed heartbeat write does not end the step', async (t) => {
   const bench = new ActBench(t);
   const own = bench.operation();
   const path = join(bench.dir, 'operations', `${own.op.id}.json`);
@@ -57,14 +57,14 @@ test('a heartbeat that can not be written ends nothing', async (t) => {
   });
 });
 
-test('an owner on another host is believed dead by its heartbeat alone, not by a clock', async (t) => {
+test('takes over from another host only if its heartbeat stops, regardless of clock skew', async (t) => {
   const bench = new ActBench(t);
   const theirs = elsewhere(bench);
   const draft = bench.operation();
   const { lease: _, ...rest } = draft.op;
   rmSync(join(bench.dir, 'operations', `${rest.id}.json`));
   const op = theirs.create({ ...rest, kind: 'restart' });
-  // Our clock jumps an hour ahead, while the other owner's heartbeat goes on.
+  // Our clock jumps an hour ahead, while the other owner's heartbeat continues.
   const beating = (async (): Promise<void> => {
     for (let n = 0; n < 8; n += 1) {
       await bench.clock.sleep(MINUTE / 2);
@@ -80,6 +80,6 @@ test('an owner on another host is believed dead by its heartbeat alone, not by a
   await bench.run(beating);
   const begun = bench.clock.now();
   await bench.run(takeOverOperation(context, late.load(op.id)));
-  assert.equal(late.load(op.id).lease.pid, process.pid, 'it has really fallen silent');
+  assert.equal(late.load(op.id).lease.pid, process.pid, 'the heartbeat has stopped');
   assert.ok(bench.clock.now() - begun >= MINUTE);
 });

@@ -18,7 +18,7 @@ function operation(bench: ActBench, data: Partial<Operation['data']> = {}): Oper
   return context;
 }
 
-test('a hook gets its arguments as they are, and the facts in its environment and on stdin; nothing else', async (t) => {
+test('a hook gets its arguments unchanged, and only the hook variables in its environment and on stdin', async (t) => {
   const bench = new ActBench(t);
   const context = operation(bench);
   assert.equal(await runHooks(context, 'before', [HOOK]), '1 ended well');
@@ -44,7 +44,7 @@ test('a hook gets its arguments as they are, and the facts in its environment an
   });
 });
 
-test('after a second attempt they speak of where the container really went', async (t) => {
+test('hook variables name the actual target after a second attempt', async (t) => {
   const bench = new ActBench(t);
   const target = { cluster: 'home', node: 'pve3' };
   await runHooks(operation(bench, { target, live: { vmid: 2_000_101, epoch: 2 } }), 'after', [HOOK]);
@@ -52,7 +52,7 @@ test('after a second attempt they speak of where the container really went', asy
   assert.equal(bench.execs[0]?.env['PROXWARDEN_TO_VMID'], '2000101');
 });
 
-test('the first one that fails ends it, with its first line', async (t) => {
+test('stops at the first failing hook, and reports its first line', async (t) => {
   const bench = new ActBench(t);
   bench.execResult = { exitCode: 7, stdout: 'ignored', stderr: 'not now\nbecause' };
   await assert.rejects(
@@ -62,7 +62,7 @@ test('the first one that fails ends it, with its first line', async (t) => {
   assert.equal(bench.execs.length, 1);
 });
 
-test('a secret that it says is masked, also where its words are cut short', async (t) => {
+test('masks a secret in a hook’s output, even where the output is truncated', async (t) => {
   const secret = password('hook');
   registerSecret(secret);
   const bench = new ActBench(t);
@@ -75,20 +75,20 @@ test('a secret that it says is masked, also where its words are cut short', asyn
   }
 });
 
-test('one that could not be run is a failure', async (t) => {
+test('a hook that times out has failed', async (t) => {
   const bench = new ActBench(t);
   bench.execResult = { exitCode: null, stdout: '', stderr: '', failure: 'timed out after 1 s' };
   await assert.rejects(runHooks(operation(bench), 'before', [HOOK]), /notify timed out after 1 s$/);
 });
 
-test('no hooks is fine', async (t) => {
+test('the step is skipped if there are no hooks', async (t) => {
   assert.deepEqual(await runHooks(operation(new ActBench(t)), 'after', []), {
     note: 'none',
     result: 'skipped',
   });
 });
 
-test('a real hook: nothing is inherited, no shell sees its arguments', async (t) => {
+test('a real hook inherits no environment, and no shell expands its arguments', async (t) => {
   const { file } = script(
     t,
     'hook',

@@ -1,4 +1,4 @@
-/** Tests that the last backup from before an outage is protected, even if other things can't be asked. */
+/** Tests that the last backup from before an outage is protected, even if other requests fail. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { protectPreOutageBackups } from '../../lib/act/backup/pre-outage.ts';
@@ -6,7 +6,7 @@ import { observeGuestFresh } from '../../lib/act/operation/observe-fresh.ts';
 import { ActBench } from './bench.ts';
 import { BACKUP } from './cluster.ts';
 
-test('a backup whose cluster can no longer be asked holds up no other one', async (t) => {
+test('a backup in an unreachable cluster does not prevent protecting another', async (t) => {
   const bench = new ActBench(t);
   const { context, guest, pve } = bench;
   await bench.look();

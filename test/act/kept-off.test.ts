@@ -1,6 +1,6 @@
 /**
- * Tests how a dead node's original is kept off without a guard: the written config, who relies on it, and when a guard is
- * needed after all.
+ * Tests how the original on a failed node is kept stopped with onboot=0: the written config, the operations that rely on it,
+ * and when the HA autostart block is needed instead.
  */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
@@ -21,7 +21,7 @@ const RECORD: StepRecord = {
   task: null,
 };
 
-/** pve1 has lost its power, and a person has confirmed that. A root shell answers on the other nodes. */
+/** pve1 has lost power, and an operator has confirmed that. The other nodes have a root shell. */
 async function dead(t: TestContext): Promise<ActBench> {
   const bench = new ActBench(t, {}, (world) => {
     world.fences['pve1'] = [{ driver: 'manual', validMs: 60 * MINUTE }];
@@ -42,7 +42,7 @@ function operationOf(bench: ActBench): OperationContext {
 const off = (bench: ActBench, context = operationOf(bench)): Promise<string | null> =>
   bench.run(disableOnbootByShell(context, bench.api, ORIGINAL));
 
-test('it notes itself beside whoever else relies on it, and the last one to go gives the old value back', async (t) => {
+test('the note lists every operation that relies on onboot=0, and the last one restores the old value', async (t) => {
   for (const other of ['', 'op-other']) {
     const bench = await dead(t);
     const { pve } = bench;
@@ -66,18 +66,21 @@ test('it notes itself beside whoever else relies on it, and the last one to go g
 });
 
 const NOT: readonly (readonly [string, (bench: ActBench) => unknown])[] = [
-  ['its node may still live', (b) => b.context.state.update((state) => void (state.fenceConfirmed = {}))],
   [
-    'the shell can not be had',
+    'the node may still be running',
+    (b) => b.context.state.update((state) => void (state.fenceConfirmed = {})),
+  ],
+  [
+    'no root shell is available',
     (b) => (b.shellResult = () => ({ kind: 'not-sent', why: 'ssh does not reach it' })),
   ],
   [
-    'the HA manager has an entry of it',
+    'the guest has an HA entry',
     (b) => b.run(b.pve.admin('POST', '/cluster/ha/resources', { sid: 'ct:101', state: 'ignored' })),
   ],
 ];
 for (const [why, change] of NOT)
-  test(`a guard has to do: ${why}`, async (t) => {
+  test(`leaves the config to the HA autostart block if ${why}`, async (t) => {
     const bench = await dead(t);
     const before = bench.pve.text(101);
     await change(bench);

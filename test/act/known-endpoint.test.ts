@@ -1,11 +1,11 @@
-/** Tests that the node of an endpoint stays known if the address does not tell: a node that refuses connections can't say it any more. */
+/** Tests that the state remembers an endpoint's node, because a node that refuses connections cannot report its name. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { applyObservation } from '../../lib/act/run/update-state.ts';
 import { world } from '../decide/world.ts';
 import { ActBench } from './bench.ts';
 
-test('an endpoint of another name is remembered with its node, also once it is silent', async (t) => {
+test('remembers the node of an endpoint after it stops responding', async (t) => {
   const bench = new ActBench(t);
   const { observation, inventory, view } = world();
   Object.assign(bench.context, { inventory });
@@ -23,5 +23,5 @@ test('an endpoint of another name is remembered with its node, also once it is s
   Object.assign(first, { ok: false, node: null });
   assert.deepEqual(await known(), [[node, 'https://127.0.0.1:8006']]);
   Object.assign(first, { ok: true, node: view.endpoints[1]?.node });
-  assert.ok(!(await known())?.some(([name]) => name === node), 'another node answers there now');
+  assert.ok(!(await known())?.some(([name]) => name === node), 'another node now responds at that endpoint');
 });

@@ -1,4 +1,4 @@
-/** Tests a lease that somebody else has taken over, and one that is still ours. */
+/** Tests leases that are renewed, and leases that another process has taken over. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { backUpNow } from '../../lib/act/backup/manual-backup.ts';
@@ -17,7 +17,7 @@ function elsewhere(bench: ActBench, liveness: 'dead' | 'unknown'): OperationStor
   return openOperations(bench.dir, { clock: bench.clock, self: FAR, liveness: () => liveness });
 }
 
-test('a write whose answer was lost is not sent again once another has the operation', async (t) => {
+test('does not resend a write with a lost response after the operation was taken over', async (t) => {
   const bench = new ActBench(t);
   const own = bench.operation();
   bench.pve.edit(101, { onboot: '0' });
@@ -42,7 +42,7 @@ test('a write whose answer was lost is not sent again once another has the opera
   assert.equal(sent, 1);
 });
 
-test('what its endpoint has not taken is not sent through another once somebody else has the operation', async (t) => {
+test('does not retry through another endpoint after the operation was taken over', async (t) => {
   const bench = new ActBench(t);
   const own = bench.operation();
   const record = {
@@ -66,11 +66,11 @@ test('what its endpoint has not taken is not sent through another once somebody 
   assert.equal(sent, 1);
 });
 
-test('a cut backup that is waited for has a heartbeat', async (t) => {
+test('renews the lease while waiting for an interrupted backup', async (t) => {
   // The backup takes more than half an hour.
   const bench = new ActBench(t, {}, undefined, { throughputMiB: 0.05 });
   await bench.look();
-  // The runner that asked for the backup is killed and never wakes up again.
+  // The process that requested the backup is killed.
   const { runtime } = bench.context;
   const never = new Promise<void>(() => undefined);
   let killed = false;
@@ -92,7 +92,7 @@ test('a cut backup that is waited for has a heartbeat', async (t) => {
   assert.equal((await bench.run(going)).status, 'done');
 });
 
-test('what was handed over and has ended by itself for now was not cut off', (t) => {
+test('a handed-over operation that returns normally does not count as interrupted', (t) => {
   const bench = new ActBench(t);
   const own = bench.operation();
   const told = (): boolean => recordHandOver(own, own.op);

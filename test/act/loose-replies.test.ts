@@ -51,7 +51,7 @@ const REFUSALS: Readonly<Record<string, Refusal>> = {
   },
 };
 
-/** Measurements and bookkeeping that the client has no schema for. Trying them would only take time. */
+/** Metrics and bookkeeping fields that the client does not read. Testing them would only take time. */
 const UNREAD =
   /^(?:id|cpu|maxcpu|cpus|net(?:in|out)|level|nodeid|pid|pstart|digest|swap|maxswap|format|method6?|families|priority|pressure\w+)$/;
 

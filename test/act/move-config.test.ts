@@ -1,4 +1,4 @@
-/** Tests how the original's config is moved aside and back: the conditions, and the reaction to every answer of the shell. */
+/** Tests how the original's config is moved aside and back: the preconditions, and every possible result of the root shell. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { checkConfigMovable, moveConfig, moveConfigBack } from '../../lib/act/original/move-config.ts';
@@ -30,7 +30,7 @@ class Shelf {
   readonly bench: ActBench;
   readonly context: OperationContext;
   readonly orders: string[] = [];
-  /** Whether the shell carries out a move, and its answer, if that differs from the node's. */
+  /** Whether the shell executes a move. `answer` overrides the node's response. */
   carriesOut = true;
   answer: ShellResult | null = null;
 
@@ -46,11 +46,7 @@ class Shelf {
       const { node, order } = request;
       if (order.kind !== 'move-config') return shellResult(request);
       this.orders.push(`${order.from} → ${order.to} @${node}`);
-      assert.notEqual(
-        this.bench.journal(this.context.op.id).data.moved,
-        null,
-        'the journal knows of it first',
-      );
+      assert.notEqual(this.bench.journal(this.context.op.id).data.moved, null, 'the move is journaled first');
       const result = this.carriesOut ? await shellResult(request) : null;
       return this.answer ?? result ?? { kind: 'not-sent', why: 'no shell answers' };
     };
@@ -72,7 +68,7 @@ class Shelf {
 const ASIDE =
   /^nodes\/pve1\/lxc\/101\.conf → proxwarden\/retired\/CT101-of-dns-epoch0-from-home-pve1-by-op-.*\.conf @pve2$/;
 
-test('moved aside by a proof, and back; each done once more it is recognised', async (t) => {
+test('moves the config of a stopped guest aside and back, idempotently', async (t) => {
   const shelf = new Shelf(t);
   assert.match(await shelf.check(), /can be moved aside/);
   assert.match(await shelf.move(), /^CT 101 on pve1 is off \(P2\).*disks are untouched on pve1$/);
@@ -92,7 +88,7 @@ const WRONG: readonly (readonly [string, (shelf: Shelf) => unknown, RegExp])[] =
   ],
   ['no interface at all', ({ bench: { pve } }) => pve.edit(101, { net0: null }), /holds no network card/],
   [
-    'a copy’s line in the original’s place',
+    'a copy’s lineage line in the original’s config',
     ({ bench: { pve } }) =>
       pve.edit(101, { description: formatLineage(lineOf({ container: 'dns', node: 'pve1', vmid: 101 })) }),
     /don't say that it is epoch 0/,
@@ -115,7 +111,7 @@ const WRONG: readonly (readonly [string, (shelf: Shelf) => unknown, RegExp])[] =
   ],
 ];
 for (const [what, change, why] of WRONG)
-  test(`not moved, and found out before anything is stopped: ${what}`, async (t) => {
+  test(`refuses to move a config before anything is stopped: ${what}`, async (t) => {
     const shelf = new Shelf(t);
     await change(shelf);
     await assert.rejects(shelf.check(), why);
@@ -124,7 +120,7 @@ for (const [what, change, why] of WRONG)
     assert.equal(shelf.context.op.data.moved, null);
   });
 
-test('not moved: it runs, or a dead node is back', async (t) => {
+test('refuses to move the config if the guest is running, or its failed node is back online', async (t) => {
   const running = new Shelf(t);
   await running.bench.run(running.bench.pve.startByHand(101));
   await assert.rejects(running.move(), /CT 101 on pve1 is not proven to be off \(P0\)/);
@@ -133,7 +129,7 @@ test('not moved: it runs, or a dead node is back', async (t) => {
   assert.deepEqual([...running.orders, ...back.orders], []);
 });
 
-test('refused by the shell: nothing was done, and nothing is to be undone', async (t) => {
+test('a move that the shell refuses leaves nothing to roll back', async (t) => {
   const shelf = new Shelf(t);
   shelf.carriesOut = false;
   shelf.answer = { kind: 'not-sent', why: 'pve2 has no quorum' };
@@ -146,7 +142,7 @@ test('refused by the shell: nothing was done, and nothing is to be undone', asyn
   );
 });
 
-test('the answer is lost: the list says whether it has been moved', async (t) => {
+test('checks the guest list after a lost response to a move', async (t) => {
   const done = new Shelf(t);
   done.answer = { kind: 'unknown', why: 'the connection was lost' };
   assert.match(await done.move(), /disks are untouched/);
@@ -155,11 +151,11 @@ test('the answer is lost: the list says whether it has been moved', async (t) =>
   not.carriesOut = false;
   const before = not.bench.clock.now();
   await assert.rejects(not.move(), /CT 101 is still on pve1: .*connection was lost/);
-  assert.ok(not.bench.clock.now() - before >= MINUTE, 'it may arrive late');
+  assert.ok(not.bench.clock.now() - before >= MINUTE, 'the command may arrive late');
   assert.equal(not.context.op.data.moved, null);
 });
 
-test('somebody else has the operation by now: nothing is moved back', async (t) => {
+test('does not move the config back after the operation was taken over', async (t) => {
   const shelf = new Shelf(t);
   await shelf.move();
   const { bench, context, orders } = shelf;
@@ -170,7 +166,7 @@ test('somebody else has the operation by now: nothing is moved back', async (t) 
   assert.equal(orders.length, 1);
 });
 
-test('a move that is known to nobody is undone, too; a taken vmid and a silent shell keep it where it is', async (t) => {
+test('leaves the config aside if its vmid is taken, or the shell is unreachable', async (t) => {
   const shelf = new Shelf(t);
   await shelf.move();
   const { bench } = shelf;

@@ -9,7 +9,7 @@ import { MINUTE, NOW, probeOf } from '../decide/parts.ts';
 import { world, type World } from '../decide/world.ts';
 import { scratchFolder } from '../scratch.ts';
 
-/** Makes runs at these times, which find this world. */
+/** Records a run at each of these times, with the given world. */
 function runs(
   t: TestContext,
   found: readonly (readonly [at: number, w: World])[],
@@ -34,7 +34,7 @@ const down = (): World => world().but((w) => (w.observation.probes['dns'] = [pro
 const inMaintenance = (w: World): World =>
   w.but((x) => (x.state.maintenance['dns'] = { since: NOW, until: null, by: 'anna', reason: '' }));
 
-test('healthy and unhealthy runs, the time between them, and how long it was down', (t) => {
+test('counts healthy and unhealthy runs, the observed time and the downtime', (t) => {
   const { record } = runs(t, [
     [NOW, well()],
     [NOW + MINUTE, well()],
@@ -58,7 +58,7 @@ test('an outage starts with its first failed check', (t) => {
   assert.deepEqual([record?.seenMs, record?.downMs], [MINUTE, 10_000]);
 });
 
-test('a gap between runs is nobody’s time, nor is one that a clock set back has made', (t) => {
+test('does not count gaps between runs, including those from a clock that was set back', (t) => {
   const { record } = runs(t, [
     [NOW, well()],
     [NOW + 4 * MINUTE, down()],
@@ -68,7 +68,7 @@ test('a gap between runs is nobody’s time, nor is one that a clock set back ha
   assert.deepEqual([record?.runs, record?.seenMs, record?.downMs], [4, MINUTE, MINUTE]);
 });
 
-test('what is down in maintenance, or out of sight, is not counted', (t) => {
+test('does not count failures during maintenance, or while the canaries fail', (t) => {
   const blind = world().but(
     (w) => (w.observation.canaries = w.observation.canaries.map(() => probeOf('silent'))),
   );
@@ -80,7 +80,7 @@ test('what is down in maintenance, or out of sight, is not counted', (t) => {
   assert.deepEqual([record?.runs, record?.downMs], [1, 0]);
 });
 
-test('an outage of which many runs could not say why is one', (t) => {
+test('counts an outage from its first failed check across inconclusive runs', (t) => {
   const outage = down().but((w) => w.record('dns', { firstFailureAt: NOW + MINUTE }));
   const { record } = runs(t, [
     [NOW, well()],
@@ -89,7 +89,7 @@ test('an outage of which many runs could not say why is one', (t) => {
   assert.equal(record?.downMs, 20 * MINUTE);
 });
 
-test('a summary that can’t be written is told, and nothing more', (t) => {
+test('only warns if the daily summary cannot be written', (t) => {
   const { told } = runs(t, [[NOW, well()]], (dir) => {
     mkdirSync(join(dir, 'days'));
     writeFileSync(join(dir, 'days', '2026-11-22.json'), 'x');

@@ -1,4 +1,4 @@
-/** Tests whether a container that comes home gets its own vmid again, and which copies may be replaced for that. */
+/** Tests whether a failback restores the guest's original vmid, and which copies may be replaced for that. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { decideOwnVmid, replacesRetiredCopy } from '../../lib/act/copy/own-vmid.ts';
@@ -22,7 +22,7 @@ const DUMP: TaskListEntry = {
   ours: true,
 };
 
-/** dns was moved to pve2 two hours ago; its original, backed up right before, has rested on pve1 since. */
+/** dns was moved to pve2 two hours ago. Its original was backed up right before, and has been stopped on pve1 since. */
 async function homeward(
   t: TestContext,
   change: (w: World, bench: ActBench) => unknown = () => undefined,
@@ -40,13 +40,13 @@ async function homeward(
   return found;
 }
 
-test('the original holds nothing of its own: it is replaced, and the vmid is 101 again', async (t) => {
+test('a failback replaces an original without unique data, and reuses its vmid', async (t) => {
   const { own, gate } = await homeward(t);
   assert.match(gate.evidence, /^CT 101 again: the older one holds nothing of its own/);
   assert.equal(own?.over?.vmid, 101);
 });
 
-test('nobody has the vmid any more', async (t) => {
+test('a failback reuses the original vmid if it is free', async (t) => {
   const { own, gate } = await homeward(t, (w) => {
     w.view.guests = w.view.guests.filter((g) => g.vmid !== 101);
     w.view.details = w.view.details.filter((d) => d.vmid !== 101);
@@ -57,12 +57,12 @@ test('nobody has the vmid any more', async (t) => {
 
 const ANOTHER: readonly (readonly [string, RegExp, (w: World, bench: ActBench) => unknown])[] = [
   [
-    'the HA manager has an entry for it',
+    'the old one has an HA entry',
     /there is an HA entry ct:101 \(started\)/,
     (w) => w.view.ha.push({ sid: 'ct:101', state: 'started', group: null, comment: '' }),
   ],
   [
-    'somebody else’s container has it',
+    'another guest has the old one',
     /CT 101 on pve3 is no older copy of dns/,
     (w) => {
       w.view.guests = [
@@ -72,7 +72,7 @@ const ANOTHER: readonly (readonly [string, RegExp, (w: World, bench: ActBench) =
     },
   ],
   [
-    'somebody has started the original since',
+    'the original has been started since',
     /somebody has worked on it/,
     (_, { api }) => {
       const started = { ...DUMP, upid: 'UPID:pve1:start', type: 'vzstart', startedAt: NOW - HOUR };
@@ -86,29 +86,29 @@ const ANOTHER: readonly (readonly [string, RegExp, (w: World, bench: ActBench) =
   ],
 ];
 for (const [what, why, change] of ANOTHER)
-  test(`it gets a new vmid: ${what}`, async (t) => {
+  test(`a failback uses a new vmid if ${what}`, async (t) => {
     const { own, gate } = await homeward(t, change);
     assert.equal(own, null);
     assert.match(gate.evidence, /^a new one, not CT 101: /);
     assert.match(gate.evidence, why);
   });
 
-test('it gets a new vmid: the inventory calls another node its home by now', async (t) => {
+test('a failback uses a new vmid if the home node has changed', async (t) => {
   const { own, gate } = await homeward(t, undefined, 'pve3');
   assert.equal(own, null);
   assert.match(gate.evidence, /that is not its home/);
 });
 
-test('right before the restore the original is looked at once more', async (t) => {
+test('rechecks the original right before the restore', async (t) => {
   const bench = new ActBench(t, { home: 'pve1' });
   const operation = bench.operation();
   const asked = (over = at('pve1/101@0')) => bench.run(replacesRetiredCopy(operation, { over }));
-  assert.equal(await asked(), false, 'no copy has taken over from it: Proxmox VE refuses to restore over it');
+  assert.equal(await asked(), false, 'no copy supersedes it, so Proxmox VE refuses to overwrite it');
   const line = lineOf({ at: MOVED_AT, whole: 'yes' });
   await bench.run(
     bench.pve.restore('pve2', 1_000_101, { tags: PROXWARDEN_TAG, description: formatLineage(line) }),
   );
   await bench.run(bench.pve.startByHand(1_000_101));
-  assert.equal(await asked(at('pve1/101@2')), false, 'it is another one by now');
+  assert.equal(await asked(at('pve1/101@2')), false, 'the generation differs');
   await assert.rejects(asked(), /CT 101 on pve1 is not replaced: it is not proven to be stopped/);
 });

@@ -15,7 +15,7 @@ import { World } from '../decide/world.ts';
 import { ActBench } from './bench.ts';
 import { Plug, PLUG_CONFIG } from './plug.ts';
 
-/** Tries to claim the fence of `place`. As rule 5 does, it refuses if the witness had been fenced when it was asked. */
+/** Tries to claim the fence of `place`. Like invariant 5, it refuses if the witness was already fenced when it was queried. */
 function claim(
   b: ActBench,
   place: string,
@@ -55,7 +55,7 @@ test('no fence is claimed while the fence of the witness is in progress', async 
   assert.deepEqual(Object.keys(b.context.state.read().fenced), [PEER]);
 });
 
-test('no fence is claimed if the fence of the witness began and ended since rule 5 was checked', async (t) => {
+test('no fence is claimed if the fence of the witness began and ended since invariant 5 was checked', async (t) => {
   const b = new ActBench(t);
   const attempt = claim(b, NODE, PEER, async () => {
     await claim(b, PEER, NODE);

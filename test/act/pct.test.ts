@@ -21,7 +21,7 @@ const SSH: ShellConfig = { kind: 'ssh', user: 'root', port: 22, key: null, known
 interface World {
   readonly shell?: ShellConfig | null;
   readonly result?: ShellResult;
-  /** The node's list at the nth look. */
+  /** The node's task list at the nth poll. */
   readonly listed?: (look: number) => readonly Partial<TaskListEntry>[];
   readonly before?: readonly string[];
 }
@@ -74,7 +74,7 @@ async function failed(run: Promise<unknown>): Promise<PveError> {
   return error;
 }
 
-test('what pct is called with', async (t) => {
+test('calls pct restore with the expected arguments', async (t) => {
   assert.equal(
     pctArguments(REQUEST).join('|'),
     'restore|1101|nas:a|--storage|local|--onboot|0|--description|two\nlines|--tags|a;b|--rootfs|local:8|--mp0|/srv,mp=/srv',
@@ -88,7 +88,7 @@ test('what pct is called with', async (t) => {
   );
 });
 
-test('its task is root’s, and was not there before', async (t) => {
+test('adopts only a new task of root', async (t) => {
   const others = [{ upid: 'UPID:old' }, { upid: 'UPID:token', user: 'a@pve!x', ours: true }];
   const { run } = restore(t, {
     result: { kind: 'begun' },
@@ -98,7 +98,7 @@ test('its task is root’s, and was not there before', async (t) => {
   assert.equal(await run, 'UPID:mine');
 });
 
-test('a restore that fails at once has a task, whose log says more', async (t) => {
+test('returns the task of a restore that fails at once, because its log has the details', async (t) => {
   const { run } = restore(t, {
     result: { kind: 'ended', exitCode: 255, output: 'tar: no' },
     listed: () => [{}],
@@ -106,7 +106,7 @@ test('a restore that fails at once has a task, whose log says more', async (t) =
   assert.equal(await run, 'UPID:mine');
 });
 
-test('refused before there is a task: pct’s own words, without its usage', async (t) => {
+test('reports pct’s error without the usage text if no task was created', async (t) => {
   const output =
     '400 Parameter verification failed.\nstorage: no such\npct restore <vmid> <ostemplate> [OPTIONS]\n';
   const error = await failed(restore(t, { result: { kind: 'ended', exitCode: 255, output } }).run);
@@ -117,7 +117,7 @@ test('refused before there is a task: pct’s own words, without its usage', asy
   );
 });
 
-test('not sent, or not known: as it is', async (t) => {
+test('passes on the outcomes not-sent and unknown', async (t) => {
   for (const kind of ['not-sent', 'unknown'] as const) {
     const error = await failed(restore(t, { result: { kind, why: 'no route', hint: 'look' } }).run);
     assert.deepEqual([error.outcome, error.hint], [kind, 'look']);
@@ -125,12 +125,12 @@ test('not sent, or not known: as it is', async (t) => {
   }
 });
 
-test('begun, and no task is to be seen: it may be under way', async (t) => {
+test('the outcome is unknown if pct started but no task is listed', async (t) => {
   const error = await failed(restore(t, { result: { kind: 'begun' } }).run);
   assert.equal(error.outcome, 'unknown');
   assert.match(error.hint ?? '', /Sys\.Audit/);
 });
 
-test('no shell in the inventory', async (t) => {
+test('fails if the inventory configures no root shell', async (t) => {
   await assert.rejects(restore(t, { shell: null }).run, /names no shell for the nodes of home/);
 });

@@ -1,14 +1,14 @@
-/** A smart plug for each node, without a network. Tests see the requests and set the answers. */
+/** A mock smart plug. Tests see the requests and set the responses. */
 import { MockAgent } from 'undici';
 import type { FenceConfig } from '../../lib/model/inventory/fence.ts';
 import type { ActBench } from './bench.ts';
 
 export class Plug {
   power: 'on' | 'off' = 'on';
-  /** Called when the plug is told to switch off. */
+  /** Called when the plug receives the off command. */
   onOff: () => void = () => (this.power = 'off');
   readonly orders: string[] = [];
-  /** The plug carries out orders, but answers with 500. */
+  /** The plug executes commands, but responds with 500. */
   confused = false;
 
   constructor(bench: ActBench) {

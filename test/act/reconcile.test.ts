@@ -60,9 +60,9 @@ async function returned(
   return bench;
 }
 
-test('nothing out of place', async (t) => assert.deepEqual(await look(new ActBench(t)), []));
+test('finds nothing in a consistent cluster', async (t) => assert.deepEqual(await look(new ActBench(t)), []));
 
-test('an original that runs beside its copy is stopped at once, its onboot goes off, the copy runs on', async (t) => {
+test('stops an original that runs beside its copy, and disables its onboot', async (t) => {
   const bench = await returned(t, true, true);
   assert.match(
     (await look(bench)).map((f) => f.text).join(),
@@ -75,7 +75,7 @@ test('an original that runs beside its copy is stopped at once, its onboot goes 
   assert.deepEqual(await look(bench), [], 'a second run finds nothing');
 });
 
-test('a guard is taken away before the stop, which it would make void, and onboot goes off before that', async (t) => {
+test('disables onboot and removes the autostart block before the stop, which the block would prevent', async (t) => {
   const bench = await returned(t, true, true);
   const { api } = bench;
   await bench.run(setGuard(bench.context, api, { node: 'pve1', vmid: 101 }, 'op-1'));
@@ -91,7 +91,7 @@ test('a guard is taken away before the stop, which it would make void, and onboo
   ]);
 });
 
-test('what a killed run has left of a guard is found and removed: a group on 8.x, a rule on 9.x', async (t) => {
+test('removes a leftover HA group on 8.x, and a leftover HA rule on 9.x', async (t) => {
   for (const pve of [8, 9] as const) {
     const bench = await returned(t, false, false, { pve });
     await settle(bench);
@@ -112,7 +112,7 @@ test('what a killed run has left of a guard is found and removed: a group on 8.x
   }
 });
 
-test('a stopped original gets onboot=0, and only then loses its guard', async (t) => {
+test('sets onboot=0 on a stopped original before removing its autostart block', async (t) => {
   const bench = await returned(t, false, true);
   const { api } = bench;
   await bench.run(setGuard(bench.context, api, { node: 'pve1', vmid: 101 }, 'op-1'));
@@ -126,26 +126,26 @@ test('a stopped original gets onboot=0, and only then loses its guard', async (t
   ]);
 });
 
-test('one that is down already is marked, once', async (t) => {
+test('tags a stopped original as retired once', async (t) => {
   const bench = await returned(t, false, false);
   await settle(bench);
   assert.ok(bench.pve.config(101).tags.includes(RETIRED_TAG));
   assert.deepEqual(await look(bench), []);
 });
 
-test('an original on a node that does not answer is left for later', async (t) => {
+test('postpones an original whose node does not respond', async (t) => {
   const bench = await returned(t, true, true);
   bench.pve.kill('pve1');
   assert.deepEqual(await look(bench), []);
 });
 
-test('the copy, the higher epoch, is never stopped, whoever else runs', async (t) => {
+test('never stops the copy with the higher generation', async (t) => {
   const bench = await returned(t, true, true);
   await settle(bench);
   assert.ok(!bench.pve.writes.some((w) => w.includes('1000101')));
 });
 
-test('two of one epoch are a person’s to settle: neither is touched', async (t) => {
+test('reports two copies of the same generation, and touches neither', async (t) => {
   const bench = new ActBench(t);
   bench.pve.crash(101);
   await bench.run(bench.pve.task('DELETE', '/nodes/pve1/lxc/101'));
@@ -156,7 +156,7 @@ test('two of one epoch are a person’s to settle: neither is touched', async (t
   assert.deepEqual(bench.pve.writes, []);
 });
 
-test('a vmid that was changed in the inventory after a failover: the other container is not touched', async (t) => {
+test('does not touch another guest whose vmid was put in the inventory after a failover', async (t) => {
   const bench = new ActBench(t, { vmid: 150 });
   bench.pve.crash(101);
   await addCopy(bench);
@@ -168,7 +168,7 @@ test('a vmid that was changed in the inventory after a failover: the other conta
   assert.deepEqual(bench.pve.writes, []);
 });
 
-test('an unstarted copy of an operation that is not known here is told of and left alone', async (t) => {
+test('reports and keeps an unstarted copy of an unknown operation', async (t) => {
   const bench = new ActBench(t);
   await addCopy(bench, { phase: 'restored' }, false);
   assert.match(
@@ -178,7 +178,7 @@ test('an unstarted copy of an operation that is not known here is told of and le
   assert.deepEqual(bench.pve.writes, []);
 });
 
-test('an unstarted copy that an ended operation has left over is taken away', async (t) => {
+test('deletes an unstarted copy that an ended operation left behind', async (t) => {
   const bench = new ActBench(t);
   const { op } = bench.operation();
   Object.assign(op, { status: 'failed', endedAt: 1 });
@@ -188,7 +188,7 @@ test('an unstarted copy that an ended operation has left over is taken away', as
   assert.deepEqual(bench.pve.vmids(), [101]);
 });
 
-test('an unstarted copy that runs, started by a person, is not destroyed', async (t) => {
+test('does not delete a leftover copy that an operator has started', async (t) => {
   const bench = new ActBench(t);
   const { op } = bench.operation();
   Object.assign(op, { status: 'failed', endedAt: 1 });
@@ -199,7 +199,7 @@ test('an unstarted copy that runs, started by a person, is not destroyed', async
   assert.deepEqual(bench.pve.vmids(), [101, 1_000_101]);
 });
 
-test('an unstarted copy that a person uses after it was looked at is not destroyed', async (t) => {
+test('does not delete a leftover copy that an operator used after the poll', async (t) => {
   const bench = new ActBench(t);
   const { op } = bench.operation();
   Object.assign(op, { status: 'failed', endedAt: 1 });
@@ -207,14 +207,14 @@ test('an unstarted copy that a person uses after it was looked at is not destroy
   await addCopy(bench, { phase: 'restored', operation: op.id }, false);
   const found = await look(bench);
   assert.notEqual(found[0]?.act, null);
-  // A person has started and stopped the copy meanwhile. It is stopped, and its line still says that it was never started.
+  // An operator starts and stops the copy. Its lineage line still marks it as never started.
   await bench.run(bench.pve.startByHand(1_000_101));
   await bench.run(bench.pve.stopByHand(1_000_101));
   await bench.run(reconcile(bench.context, found));
   assert.deepEqual(bench.pve.vmids(), [101, 1_000_101]);
 });
 
-test('a container that runs without a config is told of', async (t) => {
+test('reports a container that runs without a config', async (t) => {
   const bench = new ActBench(t);
   const { api } = bench;
   const netstat: typeof api.netstat = (node, options) => plain.netstat(node, options);
@@ -228,7 +228,7 @@ test('a container that runs without a config is told of', async (t) => {
   ]);
 });
 
-test('a container with an operation in hand is left alone, and of one that is only observed it is told', async (t) => {
+test('skips a guest with a running operation, and only reports a guest in observe mode', async (t) => {
   assert.deepEqual(await look(await returned(t, true, true), new Map([['dns', 'op-1']])), []);
   const observed = new ActBench(t, { mode: 'observe' });
   await addCopy(observed);
@@ -240,14 +240,14 @@ test('a container with an operation in hand is left alone, and of one that is on
   );
 });
 
-test('a copy that lost its tag is known all the same', async (t) => {
+test('recognizes a copy that lost its tag', async (t) => {
   const bench = await returned(t, true, true);
   bench.pve.edit(1_000_101, { tags: null });
   await settle(bench);
   assert.deepEqual(bench.pve.copies(), ['pve2/1000101']);
 });
 
-/** A person has migrated the live copy, which was made on pve2, to pve3. */
+/** An operator has migrated the live copy from pve2, where it was created, to pve3. */
 async function migrated(
   t: ConstructorParameters<typeof ActBench>[0],
   line: Partial<Lineage> = {},
@@ -257,7 +257,7 @@ async function migrated(
   return bench;
 }
 
-test('a copy that a person has migrated is followed: its line says where it is', async (t) => {
+test('updates the lineage of a migrated copy', async (t) => {
   const bench = await migrated(t);
   assert.match(
     (await look(bench)).map((f) => f.text).join(),
@@ -275,7 +275,7 @@ test('a copy that a person has migrated is followed: its line says where it is',
   assert.deepEqual(bench.pve.violations, []);
 });
 
-test('its config was moved away from a node that is cut off: the copy may run on there, so it is not followed', async (t) => {
+test('does not follow a config moved from an isolated node, where the copy may still run', async (t) => {
   const bench = await migrated(t);
   bench.pve.cut('pve2');
   const left = await settle(bench);
@@ -283,7 +283,7 @@ test('its config was moved away from a node that is cut off: the copy may run on
   assert.deepEqual(bench.pve.writes, []);
 });
 
-test('the node that it came from still shows an interface of it: not followed', async (t) => {
+test('does not follow a migration while the source node still shows the copy’s interface', async (t) => {
   const bench = await migrated(t);
   const { api } = bench;
   const plain = { ...api };
@@ -292,13 +292,13 @@ test('the node that it came from still shows an interface of it: not followed', 
   assert.deepEqual(bench.pve.writes, []);
 });
 
-test('a copy that was never started, elsewhere: not followed, and not destroyed', async (t) => {
+test('neither follows nor deletes an unstarted copy on another node', async (t) => {
   const bench = await migrated(t, { phase: 'restored' });
   assert.match((await settle(bench)).join(), /before its first start/);
   assert.deepEqual(bench.pve.writes, []);
 });
 
-test('an older copy that was migrated is stopped on its new node, and is no problem', async (t) => {
+test('stops a migrated older copy on its new node', async (t) => {
   const bench = await migrated(t);
   await addCopy(bench, { epoch: 2, vmid: 2_000_101, node: 'pve2', supersedes: 'pve2/1000101@1' }, false);
   assert.deepEqual(await settle(bench), []);

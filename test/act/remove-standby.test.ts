@@ -1,4 +1,4 @@
-/** The last check before a standby is deleted: whatever has happened to it since the decision keeps it. */
+/** The last check before a standby is deleted: any change since the decision prevents the deletion. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { runStep } from '../../lib/act/operation/steps.ts';
@@ -26,7 +26,7 @@ async function survives(t: TestContext, change: (bench: ActBench) => Promise<unk
 const set = (key: string, value: string) => (bench: ActBench) =>
   bench.pve.admin('PUT', `/nodes/${node}/lxc/${vmid}/config`, { [key]: value });
 
-test('a standby that nobody has touched is deleted', async (t) => {
+test('an unchanged standby is deleted', async (t) => {
   assert.equal(await survives(t, () => Promise.resolve()), false);
 });
 

@@ -7,7 +7,7 @@ import { ActBench } from './bench.ts';
 
 const ORIGINAL = { node: 'pve1', vmid: 101 };
 
-test('a living original gets onboot=0, a tag, and a sentence; the rest stays', async (t) => {
+test('retiring an online original sets onboot=0, adds a tag and a note, and keeps the rest', async (t) => {
   const bench = new ActBench(t);
   bench.pve.edit(101, { tags: 'net', description: 'resolver' });
   for (let twice = 0; twice < 2; twice += 1)

@@ -1,4 +1,4 @@
-/** The root shell against a real sshd on loopback, with keys and host keys of its own. */
+/** Tests the root shell against a real sshd on loopback, with dedicated keys and host keys. */
 import assert from 'node:assert/strict';
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import {
@@ -27,7 +27,7 @@ const SSHD = ['/usr/sbin/sshd', '/usr/local/sbin/sshd'].find((path) => existsSyn
 // If sshd runs as another user than root, it accepts only that user, which is enough here; CI installs it.
 const SKIP = SSHD === undefined && process.env['CI'] === undefined ? 'there is no sshd here' : false;
 
-/** A fake pct. It prints `said` and ends with the exit code, and it notes how it was called. */
+/** A fake pct. It records how it was called, and behaves as the file `behave` specifies. */
 const PCT = `#!/bin/sh
 here=$(dirname "$0")
 printf '%s\\n' "$@" >"$here/called"
@@ -113,7 +113,7 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
   }
   const untouched = (): void => assert.equal(existsSync(join(bin, 'called')), false, 'pct was run');
 
-  test('it runs, with every argument as it is', async () => {
+  test('runs pct with every argument unchanged', async () => {
     behaves('');
     const args = ['restore', '1101', 'a\'b $HOME `id` \\ "x"', '', '--description', 'two\nlines; ü'];
     const result = await call({ order: { kind: 'pct', args, paths: [] } });
@@ -122,7 +122,7 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
     assert.doesNotMatch(read('env'), /PROXWARDEN|TOKEN/);
   });
 
-  test('pct refuses: its own words', async () => {
+  test('returns the error output of pct', async () => {
     behaves('refuses');
     assert.deepEqual(await call(), {
       kind: 'ended',
@@ -131,7 +131,7 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
     });
   });
 
-  test('it takes longer, and goes on when ssh is killed', async () => {
+  test('a slow pct continues when ssh is killed', async () => {
     behaves('slow');
     const abort = new AbortController();
     const run = call({ signal: abort.signal });
@@ -142,12 +142,12 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
     assert.equal(read('done'), 'late\n');
   });
 
-  test('it takes longer: begun', async () => {
+  test('reports a slow pct as started', async () => {
     behaves('slow');
     assert.deepEqual(await call(), { kind: 'begun' });
   });
 
-  describe('configs in the lab’s own cluster file system', () => {
+  describe('configs in the lab’s cluster file system', () => {
     const CONFIG = 'nodes/pve1/lxc/101.conf';
     const ASIDE = 'proxwarden/retired/CT101-of-dns-epoch0-from-home-pve1-by-op-1.conf';
     const bench = new Bench({ configDir: file('pve') });
@@ -163,7 +163,7 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
     };
     after(() => bench.lab.close());
 
-    test('read, moved aside and back, each time once', async () => {
+    test('reads a config, and moves it aside and back idempotently', async () => {
       const sha1 = sum();
       const result = await call({ order: { kind: 'read-config', path: CONFIG } });
       assert.deepEqual(result, { kind: 'ended', exitCode: 0, output: `${sha1}  -\n${text().trim()}` });
@@ -179,14 +179,14 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
       await refused(move('nodes/pve1/lxc/999.conf', ASIDE, sha1), /there is no .*999\.conf/);
     });
 
-    test('nothing is overwritten, and nothing written without quorum', async () => {
+    test('never overwrites a config, and writes nothing without quorum', async () => {
       writeFileSync(join(file('pve'), ASIDE), 'of somebody else');
       await refused(move(CONFIG, ASIDE, sum()), /there is a .*CT101-of-dns.* already/);
       rmSync(join(file('pve'), ASIDE));
       const members = readFileSync(join(file('pve'), '.members'), 'utf8');
       writeFileSync(join(file('pve'), '.members'), members.replace('"quorate": 1', '"quorate": 0'));
       await refused(move(CONFIG, ASIDE, sum()), /pve2 has no quorum/);
-      // `pvecm expected 1` has been typed, which pmxcfs does not notice.
+      // An operator has run `pvecm expected 1`, which pmxcfs does not notice.
       program('pvecm', "#!/bin/sh\necho 'Quorate:          Yes'\n");
       const sha1 = sum();
       assert.equal((await move(CONFIG, ASIDE.replace('epoch0', 'epoch1'), sha1)).kind, 'ended');
@@ -198,7 +198,7 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
       assert.deepEqual(listed(), ['pve1/101', 'pve2/102', 'pve3/103']);
     });
 
-    test('a node without a cluster needs no quorum, but one that has not found its cluster yet does', async () => {
+    test('a stand-alone node needs no quorum, but a node that has not yet reached its cluster does', async () => {
       const solo = new Bench({
         configDir: file('solo'),
         world: { ...WORLD, cluster: null, nodes: WORLD.nodes.slice(1, 2), containers: [], backups: [] },
@@ -215,7 +215,7 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
       writeFileSync(members, clustered);
     });
 
-    test('an orphan is ended, and nothing that is none', async () => {
+    test('stops an orphaned container, and refuses any other', async () => {
       program('lxc-stop', '#!/bin/sh\nprintf "%s\\n" "$@" >"$(dirname "$0")/stopped"\n');
       const stop = (vmid: number): Promise<ShellResult> => call({ order: { kind: 'stop-orphan', vmid } });
       await refused(stop(102), /CT 102 has its config on pve2: it is no orphan/);
@@ -225,7 +225,7 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
       assert.equal(read('stopped'), '-k\n-n\n101\n');
     });
 
-    test('powered off: it answers first, and the order goes on without the connection', async () => {
+    test('a power-off responds first, and continues without the connection', async () => {
       program('systemctl', '#!/bin/sh\necho "$@" >"$(dirname "$0")/powered"\n');
       const result = await call({ order: { kind: 'power-off' } });
       assert.deepEqual(result, { kind: 'ended', exitCode: 0, output: '' });
@@ -233,7 +233,7 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
       assert.equal(read('powered'), 'poweroff\n');
     });
 
-    test('what starts with the node is listed by its own configs, snapshots apart', async () => {
+    test('lists the node’s guests with onboot=1, ignoring snapshots', async () => {
       const folder = (kind: string): string => join(file('pve'), 'nodes', 'pve2', kind);
       mkdirSync(folder('qemu-server'), { recursive: true });
       const config = readFileSync(join(folder('lxc'), '102.conf'), 'utf8');
@@ -247,7 +247,7 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
       rmSync(folder('qemu-server'), { recursive: true });
     });
 
-    test('votes are lowered on a node that has not booted since, and on no other', async () => {
+    test('lowers the expected votes only on a node that has not rebooted', async () => {
       program('pvecm', '#!/bin/sh\necho "$@" >"$(dirname "$0")/votes"\n');
       const votes = (more: string): void =>
         writeFileSync(join(file('pve'), 'corosync.conf'), `quorum {\n${more}}\n`);
@@ -274,12 +274,12 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
       assert.equal(read('votes'), 'expected 1\n');
     });
 
-    test('the lock of a backup is taken away only while none runs', async () => {
+    test('removes a backup lock only while no backup is running', async () => {
       const config = join(file('pve'), 'nodes/pve2/lxc/102.conf');
       const unlocked = readFileSync(config, 'utf8');
       const lock = file('vzdump.lock');
       program('pvecm', "#!/bin/sh\necho 'Quorate:          Yes'\n");
-      // The file that genuine backups lock belongs to root.
+      // The file that real backups lock belongs to root.
       program('flock', `#!/bin/sh\nshift 4\nexec /usr/bin/flock -n -E 99 '${lock}' "$@"\n`);
       const unlock = (): Promise<ShellResult> => call({ order: { kind: 'unlock', vmid: 102 } });
       const over = { kind: 'ended', exitCode: 0 };
@@ -337,7 +337,7 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
       rmSync(machines, { recursive: true });
     });
 
-    test('what a cut restore has left is deleted with its disks, and nothing else', async () => {
+    test('deletes the leftover of an interrupted restore with its disks, and nothing else', async () => {
       const config = join(file('pve'), 'nodes/pve2/lxc/1103.conf');
       const lock = file('config.lock');
       program('pvecm', "#!/bin/sh\necho 'Quorate:          Yes'\n");
@@ -355,7 +355,7 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
       await refused(discard(), /the restore of CT 1103 is still at work on pve2/);
       process.kill(-(restore.pid ?? 0));
       await once(restore, 'exit');
-      // The restore was killed, and its last writes are still under way.
+      // The restore was killed, and its last writes are still in progress.
       const umount = spawn('sh', ['-c', 'echo; sleep 600; exit', 'umount -d /var/lib/lxc/1103/rootfs/'], {
         detached: true,
       });
@@ -387,7 +387,7 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
       for (const name of ['pvecm', 'flock', 'qm']) rmSync(join(bin, name));
     });
 
-    test('a greeting changes nothing', async () => {
+    test('the greet command changes nothing', async () => {
       behaves('');
       const greeted = (): Promise<ShellResult> => call({ order: { kind: 'greet' } });
       assert.deepEqual(await greeted(), { kind: 'ended', exitCode: 0, output: '' });
@@ -410,22 +410,22 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
       /host key of 127\.0\.0\.1 is not the one that is known.*nothing was sent/,
     ],
     ['an unknown host key', { known: 'known-none' }, /host key of 127\.0\.0\.1/],
-    ['a key that the node does not take', { key: 'stranger' }, /does not take the key of/],
+    ['a rejected key', { key: 'stranger' }, /does not take the key of/],
     [
       'no key file',
       { key: 'nowhere' },
       /nowhere, which the inventory names for ssh, can't be read \(ENOENT\)/,
     ],
-    ['a strange address', { host: '-oProxyCommand=id' }, /is none that ssh could take/],
-    ['another machine', { node: 'pve3' }, /this is pve2\.home\.example, not pve3/],
+    ['an invalid address', { host: '-oProxyCommand=id' }, /is none that ssh could take/],
+    ['the wrong node', { node: 'pve3' }, /this is pve2\.home\.example, not pve3/],
     [
-      'a path that is not there',
+      'a missing path',
       { order: { kind: 'pct', args: [], paths: ['/usr', '/srv/no such folder'] } },
       /there is no \/srv\/no such folder on pve2/,
     ],
   ];
   for (const [what, patch, why] of nothing)
-    test(`nothing is begun: ${what}`, async () => {
+    test(`runs nothing with ${what}`, async () => {
       behaves('');
       const result = await call(patch);
       assert.equal(result.kind, 'not-sent', JSON.stringify(result));
@@ -433,7 +433,7 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
       untouched();
     });
 
-  test('nothing is begun: nobody listens, or there is no pct', async () => {
+  test('runs nothing if the port is closed or pct is missing', async () => {
     behaves('');
     const silent = await call({ port: await freePort() });
     assert.equal(silent.kind, 'not-sent');
@@ -442,7 +442,7 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
     assert.match('why' in result ? result.why : result.kind, /there is no pct on pve2/);
   });
 
-  test('a connection that is lost in the middle leaves it open', async () => {
+  test('the result is unknown if the connection is lost', async () => {
     behaves('slow');
     program('uname', '#!/bin/sh\nkill -9 $(sed -n "s/^PPid:.//p" /proc/$PPID/status)\nsleep 1\n');
     const result = await call();
@@ -450,7 +450,7 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
     assert.equal(result.kind, 'unknown', JSON.stringify(result));
   });
 
-  test('the runner is that node: no ssh at all', async () => {
+  test('runs without ssh if the ProxWarden host is the node', async () => {
     behaves('refuses');
     const result = await rootShell(
       {
@@ -461,7 +461,7 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
       },
       { path: `${bin}:/usr/bin:/bin` },
     );
-    // The script checks by itself that `uname` says pve2.
+    // The script itself checks that `uname` prints the node's name.
     assert.match('why' in result ? result.why : result.kind, /this is pve2\.home\.example, not/);
     untouched();
     rmSync(join(bin, 'uname'));
@@ -498,5 +498,5 @@ async function answering(port: number): Promise<void> {
     if (open) return;
     await sleep(25);
   }
-  throw new Error('sshd does not answer');
+  throw new Error('sshd does not respond');
 }

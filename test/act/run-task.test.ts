@@ -1,4 +1,4 @@
-/** Loses the answer to a request: its task is found and adopted, or its absence is proven, before anything else happens. */
+/** Loses the response to a request. Its task must be adopted, or proven absent, before anything else happens. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { OperationContext } from '../../lib/act/operation/steps.ts';
@@ -14,9 +14,9 @@ interface Staged {
   readonly context: OperationContext;
   readonly record: StepRecord;
   readonly api: PveApi;
-  /** Asks for a vzstop of CT 101 on pve1 in a step. */
+  /** Requests a vzstop of CT 101 on pve1 in a step. */
   readonly run: (issue: (api: PveApi) => Promise<string>) => Promise<void>;
-  /** How many vzstop tasks were carried out. */
+  /** How many vzstop tasks were executed. */
   readonly asked: () => number;
 }
 
@@ -46,7 +46,7 @@ function staged(t: TestContext): Staged {
 
 const lost = (): PveError => new PveError('connection lost', { outcome: 'unknown' });
 
-test('carried out, the answer lost: adopted at once', async (t) => {
+test('adopts the task at once if only the response was lost', async (t) => {
   const { bench, context, record, run, asked } = staged(t);
   const begun = bench.clock.now();
   await run(async (api) => {
@@ -59,7 +59,7 @@ test('carried out, the answer lost: adopted at once', async (t) => {
   assert.ok(bench.clock.now() - begun < 10_000);
 });
 
-test('stopped while a root shell is at it: the journal keeps the request, and the next run adopts what came of it', async (t) => {
+test('the next run adopts the task of a request that was interrupted in a root shell', async (t) => {
   const { api, bench, context, record, run, asked } = staged(t);
   const controller = new AbortController();
   const stopped = runTask({ ...context, signal: controller.signal }, record, {
@@ -75,11 +75,11 @@ test('stopped while a root shell is at it: the journal keeps the request, and th
   });
   await assert.rejects(bench.run(stopped), /SIGTERM/);
   assert.notEqual(record.task, null);
-  await run(() => assert.fail('it is asked for a second time'));
+  await run(() => assert.fail('the task was requested twice'));
   assert.equal(asked(), 1);
 });
 
-test('never arrived: asked again only when it cannot be under way any more', async (t) => {
+test('repeats a lost request only once it can no longer arrive', async (t) => {
   const { bench, run, asked } = staged(t);
   const begun = bench.clock.now();
   let times = 0;
@@ -91,7 +91,7 @@ test('never arrived: asked again only when it cannot be under way any more', asy
   assert.ok(bench.clock.now() - begun >= 60_000, 'longer than any proxy holds a request');
 });
 
-test('never arrived, twice: it is not asked a third time', async (t) => {
+test('does not send a lost request a third time', async (t) => {
   const { record, run } = staged(t);
   let times = 0;
   await assert.rejects(
@@ -105,7 +105,7 @@ test('never arrived, twice: it is not asked a third time', async (t) => {
   assert.equal(record.task, null);
 });
 
-test('it arrives late, when it is asked for again: the refusal of the second is not taken for the end', async (t) => {
+test('adopts the task of a late request although the repeated request is refused', async (t) => {
   const { bench, record, run, asked } = staged(t);
   let times = 0;
   await run(async (api) => {
@@ -120,7 +120,7 @@ test('it arrives late, when it is asked for again: the refusal of the second is 
 });
 
 for (const skew of [-30 * HOUR, 30 * HOUR])
-  test(`the cluster's clock is ${skew / HOUR} h off: no clock is compared`, async (t) => {
+  test(`adopts the right task if the cluster's clock is off by ${skew / HOUR} h`, async (t) => {
     const { api, bench, run, asked } = staged(t);
     const plain = { ...api };
     api.tasks = async (node, filter, options) =>
@@ -140,7 +140,7 @@ for (const skew of [-30 * HOUR, 30 * HOUR])
     assert.deepEqual(bench.pve.copies(), []);
   });
 
-test('a task of another user is not ours to wait for', async (t) => {
+test('does not adopt a task of another user', async (t) => {
   const { api, bench, record, run } = staged(t);
   const plain = { ...api };
   let theirs = '';
@@ -160,7 +160,7 @@ test('a task of another user is not ours to wait for', async (t) => {
   assert.notEqual(record.task?.upid, theirs);
 });
 
-test('a node that is silent proves nothing: nothing is asked again, and the journal keeps the question', async (t) => {
+test('keeps the request in the journal, and does not repeat it, while the node does not respond', async (t) => {
   const { bench, record, run } = staged(t);
   let times = 0;
   await assert.rejects(
@@ -183,7 +183,7 @@ test('a node that is silent proves nothing: nothing is asked again, and the jour
   assert.equal(record.task?.upid, null);
 });
 
-test('what has to be true first is no request: nothing is looked for when it fails', async (t) => {
+test('does not search for a task if the preparation fails', async (t) => {
   const { bench, context, record, asked } = staged(t);
   const begun = bench.clock.now();
   const prepare = (): Promise<void> => Promise.reject(lost());

@@ -1,4 +1,4 @@
-/** Tests the order that writes `onboot` into a dead node's config: the very script, in dash and in bash, compared with the lab. */
+/** Runs the real script that writes `onboot` into a failed node's config, in dash and in bash, and compares it with the lab. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -33,7 +33,7 @@ const sha1 = (text: string): string => createHash('sha1').update(text).digest('h
 const quoted = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`;
 
 for (const kind of ['dash', 'bash'])
-  describe(`onboot by a root shell, in ${kind}`, () => {
+  describe(`setting onboot through a root shell, in ${kind}`, () => {
     const root = mkdtempSync(join(tmpdir(), 'pw-onboot-'));
     const bench = new Bench({ configDir: root });
     const file = join(root, PATH);
@@ -50,12 +50,12 @@ for (const kind of ['dash', 'bash'])
       for (const folder of [root, bin]) rmSync(folder, { recursive: true });
     });
 
-    /** Runs the order as sshd passes it to the login shell of a node. */
+    /** Runs the command as sshd passes it to the login shell of a node. */
     function run(order: QuickOrder): string {
       const command = ['sh', '-c', ...scriptOf(order, 'pve2', root)].map(quoted).join(' ');
       const { stdout, stderr } = spawnSync(`/usr/bin/${kind}`, ['-c', command], {
         env: { PATH: `${bin}:/usr/bin:/bin` },
-        // If this were a socket, bash would believe that a person has logged in.
+        // If this were a socket, bash would assume a remote login.
         stdio: ['ignore', 'pipe', 'pipe'],
         encoding: 'utf8',
       });
@@ -70,7 +70,7 @@ for (const kind of ['dash', 'bash'])
       note,
     });
 
-    test('it goes off with a note, and on again without one; snapshots and everything else stay', async () => {
+    test('disables onboot with a note and enables it again, leaving snapshots and other lines unchanged', async () => {
       writeFileSync(file, CONFIG);
       assert.equal(run(order(CONFIG, false, NOTE)), 'proxwarden: ended 0');
       const off = readFileSync(file, 'utf8');
@@ -97,7 +97,7 @@ for (const kind of ['dash', 'bash'])
       assert.equal(readFileSync(file, 'utf8'), on);
     });
 
-    test('a file that has changed, or a node without quorum: nothing is written', () => {
+    test('writes nothing if the file has changed or the node has no quorum', () => {
       writeFileSync(file, CONFIG);
       assert.match(run(order(`${CONFIG}x`, false, NOTE)), /has been changed since\nproxwarden: not begun$/);
       const members = readFileSync(join(root, '.members'), 'utf8');
@@ -108,7 +108,7 @@ for (const kind of ['dash', 'bash'])
       assert.equal(readFileSync(file, 'utf8'), CONFIG);
     });
 
-    test('the HA service is restarted only where all nodes are online and it has nothing to look after', () => {
+    test('restarts the HA service only if all nodes are online and it manages no guest on the node', () => {
       const members = readFileSync(join(root, '.members'), 'utf8');
       const called = (): string => readFileSync(join(bin, 'called'), 'utf8');
       writeFileSync(join(root, '.members'), `${members}"pve1": { "id": 1, "online": 0, "ip": "10.0.0.11"}`);

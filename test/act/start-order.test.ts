@@ -1,4 +1,4 @@
-/** Containers that are started together go by their priority. */
+/** Guests that are started together start in order of priority. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { withHeartbeat } from '../../lib/act/operation/heartbeat.ts';
@@ -8,7 +8,7 @@ import type { Operation } from '../../lib/model/operation.ts';
 import { MINUTE } from '../decide/parts.ts';
 import { ActBench } from './bench.ts';
 
-/** dns (priority 100) has to be started while an operation of db is under way. */
+/** dns (priority 100) has to be started while an operation of db is running. */
 function beside(t: TestContext, kind: Operation['kind'], priority: number) {
   const bench = new ActBench(t);
   const { context, guest } = bench;
@@ -29,7 +29,7 @@ function beside(t: TestContext, kind: Operation['kind'], priority: number) {
   };
 }
 
-test('what comes first is waited for until it has been started', async (t) => {
+test('waits until a guest with higher priority has started', async (t) => {
   const { bench, end, waits, said } = beside(t, 'start', 1);
   const waiting = waits();
   await bench.clock.advance(20_000);
@@ -39,7 +39,7 @@ test('what comes first is waited for until it has been started', async (t) => {
   assert.match(said() ?? '', /^others came first for 2\d s \(priority\)$/);
 });
 
-test('nobody waits for an equal, for another kind of work, for what is over, or for a run that is gone', async (t) => {
+test('does not wait for equal priority, other kinds of operation, or ended or abandoned operations', async (t) => {
   const equal = beside(t, 'start', 100);
   const moved = beside(t, 'failover', 1);
   const over = beside(t, 'start', 1);
@@ -52,7 +52,7 @@ test('nobody waits for an equal, for another kind of work, for what is over, or 
   }
 });
 
-test('after ten minutes it is waited for no more', async (t) => {
+test('stops waiting after ten minutes', async (t) => {
   const { bench, db, waits, said } = beside(t, 'start', 1);
   await bench.run(withHeartbeat({ ...bench.context, op: db }, waits));
   assert.match(said() ?? '', /^db has not started within 10 min: it is waited for no more$/);

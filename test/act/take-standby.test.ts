@@ -1,4 +1,4 @@
-/** Tests that a standby takes over by a single write to its config, or is left as it is. */
+/** Tests that a standby is either promoted by a single write to its config, or left unchanged. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { CancelledError } from '../../lib/act/operation/outcome.ts';
@@ -64,7 +64,7 @@ async function taking(t: TestContext, seen: Partial<ObservedStandby> = {}): Prom
   return { bench, context, action, api, written, take };
 }
 
-test('one write gives it the line, the tags and the network, and holds only for the config that was read', async (t) => {
+test('one write, guarded by the config digest, sets the lineage, tags and network', async (t) => {
   const { context, written, take } = await taking(t, { tested: 'UPID:pve3:tested' });
   assert.match(await take(), /^the standby CT 999100101 on pve3, which holds .*, is the next copy$/);
   assert.equal(written.length, 1);
@@ -73,12 +73,12 @@ test('one write gives it the line, the tags and the network, and holds only for 
   const { operation, epoch, phase } = parseLineage(description) ?? {};
   assert.deepEqual([operation, epoch, phase], [context.op.id, 2, 'restored']);
   const { restored, onboot, takenAt, tested } = context.op.data;
-  // The backup says whether the copy starts with its node.
+  // The backup determines whether the copy starts with its node.
   assert.deepEqual([restored, onboot, tested], [true, false, 'UPID:pve3:tested']);
   assert.ok(takenAt !== undefined && takenAt !== null && takenAt > NOW);
 });
 
-test('what its test was is in the journal before it is taken, and since when it is a copy right afterwards', async (t) => {
+test('journals the standby’s test before the promotion, and the time of the promotion right after it', async (t) => {
   const { bench, context, api, take } = await taking(t, { tested: 'UPID:pve3:tested' });
   const journal = (): (typeof context)['op']['data'] => bench.journal(context.op.id).data;
   bench.pve.onWrite = () => assert.equal(journal().tested, 'UPID:pve3:tested');
@@ -89,7 +89,7 @@ test('what its test was is in the journal before it is taken, and since when it 
   await take();
 });
 
-test('gone on with after a cut, it is recognised and written to no more', async (t) => {
+test('a resumed promotion recognizes the promoted standby, and does not write again', async (t) => {
   const { written, take } = await taking(t);
   await take();
   assert.match(await take(), /is the next copy$/);
@@ -97,24 +97,24 @@ test('gone on with after a cut, it is recognised and written to no more', async 
 });
 
 const UNUSABLE: readonly (readonly [string, Partial<ObservedStandby>, RegExp])[] = [
-  ['holds another backup by now', { source: 'nas:backup/newer' }, /it holds nas:backup\/newer now/],
+  ['now contains another backup', { source: 'nas:backup/newer' }, /it holds nas:backup\/newer now/],
   ['has been started', { startedSinceRestore: true }, /somebody has started it/],
-  ['has the network of another container', { nets: { net0: 'hwaddr=BC:24:11:09:09:09' } }, /another/],
+  ['has the network of another guest', { nets: { net0: 'hwaddr=BC:24:11:09:09:09' } }, /another/],
 ];
 for (const [what, seen, why] of UNUSABLE)
-  test(`one that ${what} is left as it is`, async (t) => {
+  test(`a standby that ${what} is left unchanged`, async (t) => {
     const { written, take } = await taking(t, seen);
     await assert.rejects(take(), (error) => error instanceof StandbyUnusableError && why.test(error.message));
     assert.deepEqual(written, []);
   });
 
-test('one that is not there any more is gone', async (t) => {
+test('a deleted standby is unusable', async (t) => {
   const { bench, take } = await taking(t);
   await bench.run(bench.pve.task('DELETE', `/nodes/${node}/lxc/${vmid}`));
   await assert.rejects(take(), StandbyUnusableError);
 });
 
-test('one that another runner has taken ends the failover', async (t) => {
+test('cancels the failover if another host has promoted the standby', async (t) => {
   const { bench, take } = await taking(t);
   const line = lineOf({ node, vmid, operation: 'op-20261122T115900-bbbbbb', phase: 'restored' });
   bench.pve.edit(vmid, { description: formatLineage(line) });
@@ -124,7 +124,7 @@ test('one that another runner has taken ends the failover', async (t) => {
   );
 });
 
-test('a config that has changed since it was read is read again, three times at most', async (t) => {
+test('rereads a concurrently modified config, with at most three attempts', async (t) => {
   for (const [times, taken] of [
     [2, true],
     [3, false],
@@ -143,7 +143,7 @@ test('a config that has changed since it was read is read again, three times at 
   }
 });
 
-test('a right that is missing is asked for once', async (t) => {
+test('does not retry after a permission error', async (t) => {
   const { bench, take } = await taking(t);
   let asked = 0;
   bench.pve.onWrite = () => {
@@ -154,7 +154,7 @@ test('a right that is missing is asked for once', async (t) => {
   assert.equal(asked, 1);
 });
 
-test('whether a write arrived is not known: nothing else is restored beside it', async (t) => {
+test('does not fall back to a restore if the outcome of the write is unknown', async (t) => {
   const { api, take } = await taking(t);
   const lost = new PveError('connection reset', { outcome: 'unknown' });
   api.setConfig = () => Promise.reject(lost);
@@ -170,14 +170,14 @@ test('a copy without the network of its original is not started', async (t) => {
   }
 });
 
-test('where its backup can’t be read any more it starts with its node', async (t) => {
+test('enables onboot if the standby’s backup can no longer be read', async (t) => {
   const { bench, context, take } = await taking(t);
   await bench.run(bench.pve.task('DELETE', `/nodes/pve1/storage/nas/content/${BACKUP}`));
   await take();
   assert.equal(context.op.data.onboot, true);
 });
 
-test('a backup that is gone or can’t be protected holds nobody up', async (t) => {
+test('a missing backup does not block the promotion', async (t) => {
   const { bench, context, action } = await taking(t);
   context.op.data.volid = null;
   await bench.run(bench.pve.task('DELETE', `/nodes/pve1/storage/nas/content/${BACKUP}`));
@@ -190,7 +190,7 @@ test('a backup that is gone or can’t be protected holds nobody up', async (t) 
   assert.deepEqual([volid, backupAt], [BACKUP, NOW - 1]);
 });
 
-test('only the first attempt starts it, and none once it was gone', async (t) => {
+test('only the first attempt uses the standby, and only if it was not found unusable', async (t) => {
   const { context, action } = await taking(t);
   const { op } = context;
   assert.equal(startsStandby(op, action), true);

@@ -9,7 +9,7 @@ export function draw<T>(many: readonly T[], count: number, random: () => number)
     .map(({ item }) => item);
 }
 
-/** Whether something has just changed that later runs read. They read neither events nor the last observation. */
+/** Whether the point follows a change that later runs read. They read neither events nor the last observation. */
 export function hasChanged({ kind, label }: Point): boolean {
   return (
     kind === 'done' ||

@@ -1,4 +1,4 @@
-/** Describes the end of a story: everything that a later run, or a person, would find. */
+/** Describes the end of a story: everything that a later run or an operator would find. */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
@@ -14,11 +14,11 @@ export const End = z.object({
   exit: z.number().nullable(),
   copies: z.array(z.string()),
   backups: z.array(z.string()),
-  /** The HA manager's guards. */
+  /** The autostart blocks in the HA manager. */
   guards: z.array(z.string()),
   /** Configs that were moved aside. */
   aside: z.array(z.string()),
-  /** The state's record of each container. */
+  /** The state's record of each guest. */
   state: z.array(z.string()),
   /** Journals of operations that have not ended. */
   running: z.array(z.string()),
@@ -54,15 +54,15 @@ export async function endOf(stage: Stage): Promise<End> {
       [
         `${name} at ${current === null ? 'nowhere' : `${current.cluster}/${current.node}/${current.vmid}@${current.epoch}`}`,
         `${autoFailovers.length} of ${state.failovers.length} failovers`,
-        ...(error === null ? [] : ['hands off']),
-        ...(attempt === null ? [] : ['an attempt is left']),
+        ...(error === null ? [] : ['error state']),
+        ...(attempt === null ? [] : ['leftover attempt']),
       ].join(', '),
     ),
     running: operations.filter((op) => op.status === 'running').map((op) => `${op.kind} of ${op.container}`),
   };
 }
 
-/** Temp files of writers that were killed, below the state folder. */
+/** Temp files of killed writers in the state directory. */
 export function temps(stage: Stage): string[] {
   const folder = stage.stateOf(stage.who);
   return ['.', 'operations', 'drills', 'rehearsals', 'standbys', 'plans']

@@ -1,9 +1,9 @@
-/** Stories of failovers by themselves, for `STORIES`. */
+/** Stories of failovers, for `STORIES`. */
 import { DEAD, lean, type Story } from './story.ts';
 
 export const FAILOVERS: readonly Story[] = [
   {
-    name: 'a failover of a dead node, with a fence and hooks',
+    name: 'a failover from a failed node, with a fence and hooks',
     folder: 'hook-stops-it',
     before: DEAD,
     cut: 'cron',
@@ -19,7 +19,7 @@ export const FAILOVERS: readonly Story[] = [
     ],
   },
   {
-    name: 'a failover of a virtual machine, whose newest backup is cut short',
+    name: 'a failover of a virtual machine whose newest backup is truncated',
     folder: 'vm-restore-breaks-off',
     before: DEAD,
     cut: 'cron',
@@ -44,7 +44,7 @@ export const FAILOVERS: readonly Story[] = [
     ],
   },
   {
-    name: 'a failover by the one of two nodes that is left',
+    name: 'a failover by the surviving node of two',
     folder: 'two-nodes-alone',
     before: [
       'cron',
@@ -78,7 +78,7 @@ export const FAILOVERS: readonly Story[] = [
     inventory: (yaml) => lean(yaml),
   },
   {
-    name: 'a failover that is undone, since the node is back whose original a root shell has kept off',
+    name: 'a failover that is rolled back because the node returns after a root shell set onboot=0',
     folder: 'onboot-given-back',
     before: [...DEAD, 'after /SHELL set-onboot/: plug pve1 on', '1 times /POST .nodes.pve2.lxc / waits 15s'],
     cut: 'cron',

@@ -1,6 +1,6 @@
 /**
  * Kills a command with `kill -9` at every step. The commands run in a real process, which is killed at one of its points. The
- * next runs bring the world to the end of an undisturbed story, or to that of one without the command. The points are those
+ * next runs must reach the end state of an undisturbed story, or of one without the command. The points are those
  * that the undisturbed process reaches: around every write, every request and every hook.
  *
  * `npm test` takes every point of the first story at which something has changed, and a few points of other stories;
@@ -31,7 +31,7 @@ const FAST = process.env['PROXWARDEN_TESTS'] === 'fast';
 /** How many of the other stories `npm test` plays, and how many points of each. */
 const STORIES_DRAWN = 3;
 const POINTS_DRAWN = 2;
-/** How many further points of the first story are taken, beside those that change something for later runs. */
+/** How many more points of the first story are tested, besides those that change something for later runs. */
 const FIRST_DRAWN = 4;
 
 const Task = z.object({
@@ -126,7 +126,7 @@ function killAll(): void {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  describe('a process is killed anywhere in', () => {
+  describe('recovers from a kill at any point of', () => {
     for (const { index, name, choose } of chosen())
       test(name, async (t) => {
         const undisturbed = Undisturbed.parse(await told({ story: index, cut: null }));
@@ -153,16 +153,16 @@ function killAll(): void {
         );
         tried += points.length;
         moved += others.length;
-        t.diagnostic(`${points.length} of ${undisturbed.points.length} cut points`);
+        t.diagnostic(`${points.length} of ${undisturbed.points.length} kill points`);
         assert.equal(
           failures.length,
           0,
-          `${failures.length} of ${all.length} went wrong:\n${failures.map((f) => f.split('\n')[0]).join('\n')}\n${failures.join('\n\n').slice(0, 60_000)}`,
+          `${failures.length} of ${all.length} failed:\n${failures.map((f) => f.split('\n')[0]).join('\n')}\n${failures.join('\n\n').slice(0, 60_000)}`,
         );
       });
-    test('all of it', (t) => {
-      count(t, `${tried} cut points at which a process was killed`);
-      if (ALL) count(t, `${moved} of them once more with something else that happened meanwhile`);
+    test('summary', (t) => {
+      count(t, `${tried} points at which a process was killed`);
+      if (ALL) count(t, `${moved} of them repeated with another event before the next run`);
     });
   });
 }

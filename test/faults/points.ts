@@ -1,6 +1,6 @@
 /**
  * Numbers the places where a process can be killed, in the order in which its run reaches them: around every write below the
- * state folder, and around every question to the world.
+ * state directory, and around every request to the world.
  */
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
@@ -13,7 +13,7 @@ export class Points {
   readonly #last: () => void;
   #number = 0;
 
-  /** `dieAt`: the point where the process dies, after it has called `last`; null: it lives, and reports all points. */
+  /** `dieAt`: the point where the process is killed, after it has called `last`; null: it survives, and reports all points. */
   constructor(dieAt: number | null, tell: (point: Point) => void, last: () => void) {
     this.#dieAt = dieAt;
     this.#tell = tell;
@@ -54,7 +54,7 @@ function nameOf(path: string): string {
   return folder.startsWith('state-') ? name : `${folder}/${name}`;
 }
 
-/** Makes every write below a state folder a point, from now on. */
+/** Makes every write in a state directory a point, from now on. */
 export function watchFiles(points: Points): void {
   const { openSync, closeSync, writeFileSync, writeSync, renameSync, rmSync, symlinkSync } = fs;
   /** Files of ours that are open for writing. */

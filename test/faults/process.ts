@@ -30,7 +30,7 @@ import {
   type FromProcess,
 } from './wire.ts';
 
-/** As in VirtualClock: after this many turns of the event loop nothing more happens by itself. */
+/** As in VirtualClock: after this many turns of the event loop the process is idle. */
 const QUIET_TURNS = 20;
 const POOL_WORK = /^(FSReq|CloseReq|GetAddrInfoReq|GetNameInfoReq|QueryReq|Zlib)/i;
 
@@ -107,7 +107,7 @@ class World {
     this.report();
   }
 
-  /** Tells the world that nothing more happens by itself. */
+  /** Reports to the world that the process is idle. */
   report(): void {
     if (this.#isReporting) return;
     this.#isReporting = true;
@@ -133,7 +133,7 @@ class World {
     return heard;
   }
 
-  /** Reaches the points of a question. It returns the one that the world has to take care of. */
+  /** Reaches the points of a request. Returns the point at which the world has to kill the process. */
   #pointsOf(ask: Ask): 'during' | 'after' | undefined {
     const points = this.#points;
     const after = (dies: boolean) => (dies ? 'after' : undefined);
@@ -209,7 +209,7 @@ function runtimeOf(world: World, { env, seed }: Begin): Runtime {
   };
 }
 
-/** The person who answers is in the world. */
+/** Forwards prompts to the operator in the world. */
 function personIn(world: World, signal: AbortSignal): Prompter {
   const ask = async (text: string): Promise<string> =>
     z.string().parse(await world.ask({ what: 'question', text }, signal));

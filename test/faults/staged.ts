@@ -1,4 +1,4 @@
-/** Plays stories on a stage of their own, and checks their end, for tests that kill or stop a process in them. */
+/** Plays each story on a separate stage and checks its end state, for tests that kill or stop a process. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,18 +16,18 @@ import type { Story } from './story.ts';
 /** The result of an undisturbed story. */
 export const Told = z.object({
   end: End,
-  /** The end without the command. Cron's own runs are there all the same. */
+  /** The end state without the command, but with the scheduled runs. */
   without: End,
-  /** How often each task was asked for, by its call. */
+  /** How often each task was requested, by its call. */
   tasks: z.record(z.string(), z.number()),
   hooks: z.array(z.string()),
 });
 export type Told = z.infer<typeof Told>;
 
-/** Calls that start a task of PVE, and orders to root shells. None of them may come twice. */
+/** Calls that start a Proxmox VE task, and root shell commands. None of them may be sent twice. */
 const TASKS =
   /^(POST .*\/(lxc|qemu|vzdump|status\/(start|stop|shutdown))( .*)?|DELETE .*\/(lxc|qemu)\/\d+( .*)?) 200$|^(pct|SHELL stop-orphan) /;
-/** Nor may a config be moved twice. A repeated order that finds its work done changes nothing. */
+/** Nor may a config be moved twice. A repeated command that finds its work done changes nothing. */
 const MOVED = /^\/etc\/pve: .* moved to /;
 
 /** Plays the whole story, with its command run by `program`; `look` examines the result. */
@@ -40,7 +40,7 @@ export async function tellWhole(
     for (const text of story.before) await step(text);
     stage.program = program;
     await step(story.cut);
-    assert.notEqual(stage.exit, 2, 'the inventory is refused, or the command');
+    assert.notEqual(stage.exit, 2, 'the inventory or the command is invalid');
     look(stage);
     stage.program = plain;
     const end = await endAfter(story, stage, step);
@@ -58,27 +58,27 @@ export async function tellWhole(
 export interface CutShort {
   readonly story: Story;
   readonly whole: Told;
-  /** The operation was in the journal when the command was cut. */
+  /** The operation was in the journal when the command was interrupted. */
   readonly begun: boolean;
-  /** Hooks of the steps that were cut. */
+  /** Hooks of the interrupted steps. */
   readonly again: readonly string[];
 }
 
-/** Goes on after the story's command was cut, and asserts that the end is the whole story's, and that nothing was asked for twice. */
+/** Continues after an interrupted command. Asserts the undisturbed end state, and that nothing was requested twice. */
 export async function assertSameEnd(
   stage: Stage,
   step: (text: string) => Promise<void>,
   { story, whole, begun, again }: CutShort,
 ): Promise<void> {
   const end = await endAfter(story, stage, step);
-  // If a person's command was cut before its operation was in the journal, it counts as not given.
+  // A manual command that was interrupted before its operation was journaled counts as never run.
   const { without } = whole;
   const wanted = begun || story.cut === 'cron' ? whole.end : without;
   if (story.maybe !== true || JSON.stringify(end) !== JSON.stringify(without))
-    assert.deepEqual(end, wanted, 'another end');
+    assert.deepEqual(end, wanted, 'the end state differs');
   assertOnce(stage, { story, whole, again });
   if (wanted !== without)
-    assert.deepEqual(new Set(stage.hooksRun.map(withoutId)), new Set(whole.hooks), 'other hooks');
+    assert.deepEqual(new Set(stage.hooksRun.map(withoutId)), new Set(whole.hooks), 'different hooks ran');
 }
 
 /** The end after two runs: the next one does the remaining work, and the one after it finds everything in order. */
@@ -138,7 +138,7 @@ export async function playOn<T>(
 const HEROES = ['web', 'home'];
 
 /**
- * Asserts that all is well after some more runs, once all nodes are back: nothing is left to do, and the story's guest runs (rule 12).
+ * Asserts that after more runs with all nodes online nothing is left to do, and the story's guest runs (invariant 12).
  * If it does not respond, an alert says so.
  */
 export async function assertWell(stage: Stage, step: (text: string) => Promise<void>): Promise<void> {
@@ -149,18 +149,18 @@ export async function assertWell(stage: Stage, step: (text: string) => Promise<v
   const heroes = HEROES.filter((name) => stage.labs.containers().some(({ hostname }) => hostname === name));
   if ((await assertRecovers(stage, step, heroes)) > 0) await step('cron 4');
   const { exit, running } = await endOf(stage);
-  assert.deepEqual(running, [], 'an operation is left');
+  assert.deepEqual(running, [], 'an operation is still running');
   const up = stage.labs.running().filter((copy) => HEROES.includes(copy.hostname));
   const answers = up.length === 1 && up.every((copy) => copy.services.every((service) => service.up));
   assert.ok(answers ? exit === 0 || exit === 4 : exit === 4, `${up.length} run, exit ${exit ?? 'none'}`);
 }
 
-/** Asserts that no task was asked for twice, and that no hook of a finished step ran again. */
+/** Asserts that no task was requested twice, and that no hook of a finished step ran again. */
 function assertOnce(stage: Stage, { story, whole, again }: Omit<CutShort, 'begun'>): void {
   for (const [task, count] of Object.entries(tasksOf(stage))) {
-    // The remains of a cut command are put back, and an unstarted copy may be deleted.
+    // An interrupted command is rolled back, and an unstarted copy may be deleted.
     const most = Math.max(whole.tasks[task] ?? 0, story.maybe === true || task.startsWith('DELETE ') ? 1 : 0);
-    assert.ok(count <= most, `asked for too often: ${task}`);
+    assert.ok(count <= most, `requested too often: ${task}`);
   }
   const times = new Map<string, number>();
   for (const hook of stage.hooksRun) times.set(hook, (times.get(hook) ?? 0) + 1);
@@ -168,7 +168,7 @@ function assertOnce(stage: Stage, { story, whole, again }: Omit<CutShort, 'begun
     assert.ok(count <= 1 + again.filter((one) => hook.startsWith(one)).length, `run too often: ${hook}`);
 }
 
-/** The hooks of a step that was cut: `before of op-…`. */
+/** The hooks of an interrupted step: `before of op-…`. */
 export function hooksUnderWay(stage: Stage): string[] {
   const { operations } = openOperations(stage.stateOf(stage.who), { clock: stage.clock }).list();
   return operations.flatMap((op) =>

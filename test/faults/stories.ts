@@ -5,7 +5,7 @@ import { DEAD, lean, type Story } from './story.ts';
 const stories: readonly Story[] = [
   ...FAILOVERS,
   {
-    name: 'a move of a virtual machine whose restore breaks off: undone',
+    name: 'a move of a virtual machine that is rolled back after a failed restore',
     folder: 'vm-planned-move',
     before: ['cron', 'pve3 reads archives wrongly'],
     cut: 'run failover home --planned --to pve3',
@@ -50,7 +50,7 @@ const stories: readonly Story[] = [
     cut: 'run failover web --planned --to attic/pve9',
   },
   {
-    name: 'a way back from another cluster',
+    name: 'a failback from another cluster',
     folder: 'other-cluster-and-back',
     before: ['cron', 'run failover web --planned --to attic/pve9', 'cron'],
     cut: 'run failback web',
@@ -69,7 +69,7 @@ const stories: readonly Story[] = [
     ],
   },
   {
-    name: 'a failback to its own vmid that comes to nothing: undone',
+    name: 'a failback to its own vmid that is rolled back',
     folder: 'node-dies',
     before: [
       'cron',
@@ -80,19 +80,19 @@ const stories: readonly Story[] = [
     cut: 'run failback web',
   },
   {
-    name: 'a move whose backup fails: undone',
+    name: 'a move that is rolled back after a failed backup',
     folder: 'node-dies',
     before: ['cron', 'after /POST .nodes.pve1.lxc.101.status.shutdown/: fill nas'],
     cut: 'run failover web --planned --to pve3',
   },
   {
-    name: 'a move whose restore fails: undone',
+    name: 'a move that is rolled back after a failed restore',
     folder: 'node-dies',
     before: ['cron', 'always /POST .nodes.pve[23].lxc vmid=/ answers 500 no'],
     cut: 'run failover web --planned --to pve3',
   },
   {
-    name: 'a move with the same vmid whose restore fails: undone',
+    name: 'a move with the same vmid that is rolled back after a failed restore',
     folder: 'same-vmid',
     before: ['cron', 'always /POST .nodes.pve3.lxc vmid=/ answers 500 no'],
     cut: 'run failover web --planned --to pve3',
@@ -116,7 +116,7 @@ const stories: readonly Story[] = [
     meanwhile: [['start of dns by hand'], ['kill pve3', 'wait 40s'], ['wait 3h'], ['wipe state']],
   },
   {
-    name: 'an unlock after a backup that was cut',
+    name: 'an unlock after an interrupted backup',
     folder: 'cut-backup-unlocked',
     before: [
       'cron',
@@ -130,21 +130,21 @@ const stories: readonly Story[] = [
     meanwhile: [['kill pve1', 'wait 40s'], ['wipe state']],
   },
   {
-    name: 'keeping a returned original down',
+    name: 'keeping a returned original stopped',
     folder: 'node-dies',
     before: [...DEAD, 'cron', 'revive pve1', 'wait 40s'],
     cut: 'cron',
   },
-  { name: 'a backup by hand', folder: 'node-dies', before: ['cron'], cut: 'run backup web', maybe: true },
+  { name: 'a manual backup', folder: 'node-dies', before: ['cron'], cut: 'run backup web', maybe: true },
   {
-    name: 'a restore by hand',
+    name: 'a manual restore',
     folder: 'node-dies',
     before: ['cron'],
     cut: 'run restore web --to pve3 --vmid 901',
     maybe: true,
   },
   {
-    name: 'a restore by hand that is started',
+    name: 'a manual restore with --start',
     folder: 'node-dies',
     before: ['cron', 'stop 101 by hand', 'api PUT /nodes/pve1/lxc/101/config onboot=0', 'cron'],
     cut: 'run restore web --start --to pve3',
@@ -159,7 +159,7 @@ const stories: readonly Story[] = [
     meanwhile: [['kill pve2', 'wait 40s', 'revive pve2', 'wait 60s'], ['wait 3h']],
   },
   {
-    name: 'a drill of a virtual machine, whose backup is cut short',
+    name: 'a drill of a virtual machine whose backup is truncated',
     folder: 'vm-drill',
     before: ['cron'],
     cut: 'run drill wiki',
@@ -167,7 +167,7 @@ const stories: readonly Story[] = [
     meanwhile: [['kill pve1', 'wait 40s', 'revive pve1', 'wait 60s'], ['wait 3h']],
   },
   {
-    name: 'a standby of a virtual machine that is refreshed',
+    name: 'a standby refresh of a virtual machine',
     folder: 'vm-standby',
     before: ['cron 2', 'wait 30s', 'run backup home'],
     cut: 'run standby refresh home',
@@ -175,7 +175,7 @@ const stories: readonly Story[] = [
     meanwhile: [['kill pve3', 'wait 40s', 'revive pve3', 'wait 60s'], ['wait 3h'], ['wipe state']],
   },
   {
-    name: 'a standby that is refreshed',
+    name: 'a standby refresh',
     folder: 'standby-refresh',
     before: ['cron', 'wait 30s', 'run backup web'],
     cut: 'run standby refresh web',
@@ -183,7 +183,7 @@ const stories: readonly Story[] = [
     meanwhile: [['kill pve3', 'wait 40s', 'revive pve3', 'wait 60s'], ['wait 3h'], ['wipe state']],
   },
   {
-    name: 'a test of a standby itself',
+    name: 'a drill of a standby',
     folder: 'standby-tested',
     before: ['cron', 'wait 30s'],
     cut: 'run drill web',
@@ -207,7 +207,7 @@ const stories: readonly Story[] = [
     meanwhile: [['cron 3'], ['wait 3h'], ['kill pve2', 'wait 40s', 'revive pve2', 'wait 60s']],
   },
   {
-    name: 'a rehearsal that makes a virtual machine of its own',
+    name: 'a rehearsal that creates a dedicated virtual machine',
     folder: 'vm-rehearse-own-machine',
     before: ['cron', 'answer pve1', 'answer Enter'],
     cut: 'run rehearse pve1',

@@ -7,12 +7,12 @@ export interface Story {
   readonly before: readonly string[];
   /** The step in which the process is killed. */
   readonly cut: string;
-  /** A cut command is not resumed, so the story may end as if it had not been given. */
+  /** An interrupted command is not resumed, so the story may end as if it had never run. */
   readonly maybe?: boolean;
-  /** Steps of a person before the next runs, whether the process was killed or not. */
+  /** An operator's steps before the next runs, whether the process was killed or not. */
   readonly afterwards?: readonly string[];
   readonly inventory?: (yaml: string) => string;
-  /** Events that may happen between the kill and the next run, each by itself. */
+  /** Events that may happen between the kill and the next run. Each is tested separately. */
   readonly meanwhile?: readonly (readonly string[])[];
 }
 
@@ -28,5 +28,5 @@ export function lean(yaml: string): string {
     .replace('[tcp:10.0.0.1:53, tcp:10.0.0.9:8007]', '[tcp:10.0.0.1:53]');
 }
 
-/** Steps after which the next run finds a dead node. */
+/** Steps after which the next run finds a failed node. */
 export const DEAD: readonly string[] = ['cron', 'wait 20s', 'kill pve1'];

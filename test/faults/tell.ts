@@ -42,8 +42,8 @@ export async function tellCut(
     const points: Point[] = [];
     stage.program = inProcess(bundle, cut.point.number, { points });
     await step(story.cut);
-    assert.equal(stage.exit, null, 'it was to be killed');
-    assert.deepEqual(points, [cut.point], 'it was to be killed there');
+    assert.equal(stage.exit, null, 'the process was not killed');
+    assert.deepEqual(points, [cut.point], 'the process was killed at another point');
     const begun = stage.machines.lastOperation(stage.who) !== earlier;
     const again = hooksUnderWay(stage);
     if (cut.again !== null) {
@@ -69,8 +69,8 @@ async function assertNoTemps(stage: Stage, step: (text: string) => Promise<void>
 }
 
 /**
- * Plays the story with another event before the next run. Then there is no single right end, but nothing is ever broken, and
- * once all nodes are back the service answers, or a person is told.
+ * Plays the story with another event before the next run. There is no single correct end state, but no invariant is violated,
+ * and once all nodes are online the guest responds or an alert is sent.
  */
 export async function tellMeanwhile(
   story: Story,
@@ -82,11 +82,11 @@ export async function tellMeanwhile(
     for (const text of story.before) await step(text);
     stage.program = inProcess(bundle, point.number, { points: [] });
     await step(story.cut);
-    assert.equal(stage.exit, null, 'it was to be killed');
+    assert.equal(stage.exit, null, 'the process was not killed');
     stage.program = plain;
     for (const text of meanwhile) await step(text);
     await assertWell(stage, step);
-    // If the state is lost, nobody knows any more what had to be put back.
+    // Without the state, ProxWarden cannot know what to roll back.
     if (!meanwhile.includes('wipe state')) stage.rules.harm();
   });
 }

@@ -50,16 +50,16 @@ const Ask = z.discriminatedUnion('what', [
   z.object({ what: z.literal('shell'), request: z.custom<Omit<ShellRequest, 'signal'>>() }),
   z.object({ what: z.literal('mail'), request: z.custom<MailRequest>(), limitMs: z.number() }),
   z.object({ what: z.literal('sleep'), ms: z.number() }),
-  /** A question to the person at the terminal. */
+  /** A prompt for the operator at the terminal. */
   z.object({ what: z.literal('question'), text: z.string() }),
 ]);
 export type Ask = z.infer<typeof Ask>;
 
 /**
  * The kind of a kill point. `write`: something has just been written to disk. `torn`: there is a temp file, or half a line.
- * `lock`: the lock has changed hands, or something was tidied up. `sent`: a request that changes something is about to leave.
- * `done`: it has been carried out, and its answer hasn't arrived. `hook`: around and in the middle of a hook. `read`: the
- * answer to a question hasn't arrived.
+ * `lock`: the lock was taken, released or cleaned up. `sent`: a request that changes something is about to be sent.
+ * `done`: it was executed, but its response has not arrived. `hook`: before, during or after a hook. `read`: the
+ * response to a read has not arrived.
  */
 export const PointKind = z.enum(['write', 'torn', 'lock', 'sent', 'done', 'hook', 'read']);
 export type PointKind = z.infer<typeof PointKind>;
@@ -69,7 +69,7 @@ export const Point = z.object({ number: z.number(), kind: PointKind, label: z.st
 export type Point = z.infer<typeof Point>;
 
 export const FromProcess = z.discriminatedUnion('kind', [
-  /** `dies`: the world kills it instead of answering, or right in the middle. */
+  /** `dies`: the world kills the process during the request, or instead of responding. */
   z.object({
     kind: z.literal('ask'),
     id: z.number(),
@@ -79,7 +79,7 @@ export const FromProcess = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('abort'), id: z.number() }),
   z.object({ kind: z.literal('said'), to: z.enum(['out', 'err']), text: z.string() }),
   z.object({ kind: z.literal('point'), point: Point }),
-  /** After this many messages from the world, nothing more happens by itself. */
+  /** The process is idle after this many messages from the world. */
   z.object({ kind: z.literal('quiet'), heard: z.number() }),
   z.object({ kind: z.literal('exit'), code: z.number() }),
 ]);
@@ -91,11 +91,11 @@ const Begin = z.object({
   argv: z.array(z.string()),
   cwd: z.string(),
   env: z.record(z.string(), z.string()),
-  /** A person sits at the terminal. */
+  /** An operator is at the terminal. */
   person: z.boolean(),
   /** The seed of the process's random digits. */
   seed: z.number(),
-  /** The point at which it dies; null: it lives, and reports all of its points. */
+  /** The point at which the process is killed; null: it survives, and reports all of its points. */
   dieAt: z.number().nullable(),
 });
 export type Begin = z.infer<typeof Begin>;

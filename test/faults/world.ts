@@ -1,4 +1,4 @@
-/** Runs a command line in a process of its own, which lives in the stage's world and can be killed at any of its points. */
+/** Runs a command line in a separate process, which uses the stage's world and can be killed at any of its points. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { Readable, Writable } from 'node:stream';
@@ -13,7 +13,7 @@ export interface Bundle {
   readonly cache: string;
 }
 
-/** The process lives for less than a second, so optimising its code would only take time. */
+/** The process runs for less than a second, so optimizing its code would only take time. */
 const FLAGS = ['--no-opt', '--single-threaded'];
 /** The time of a trip through the network, as in labDispatcher. */
 const TRIP_MS = 2;
@@ -21,7 +21,7 @@ const TRIP_MS = 2;
 const MID_HOOK_MS = 50;
 
 export interface Told {
-  /** All points of a process that lived; for a killed one, only the last. */
+  /** All points of a process that survived; for a killed one, only the last. */
   readonly points: Point[];
 }
 
@@ -45,7 +45,7 @@ class RealRun {
   constructor({ loader, bundle, cache }: Bundle, start: Start, told: Told) {
     this.#start = start;
     this.#told = told;
-    // Time stands still while the process is at work.
+    // The virtual clock stands still while the process is busy.
     this.#release = start.clock.hold();
     this.#child = spawn(process.execPath, [...FLAGS, loader, bundle, cache], {
       env: {},
@@ -128,7 +128,7 @@ class RealRun {
       if (dies === 'after') this.#kill();
       else this.#say({ kind: 'answer', id, now: this.#now, value });
     } catch (error) {
-      // The process has stopped waiting for that answer, so it dies now.
+      // The process has stopped waiting for that response, so it is killed now.
       if (signal.aborted && dies === 'after' && this.#child.exitCode === null) this.#kill();
       if (signal.aborted) return;
       if (!(error instanceof LabUnreachable)) throw error;

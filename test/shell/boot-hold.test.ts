@@ -1,4 +1,4 @@
-/** The boot hold's own text, run by a real sh. A fake `sleep` counts the seconds and changes the node meanwhile. */
+/** Runs the boot hold's script in a real sh. A fake `sleep` counts the seconds and changes the node meanwhile. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** Tests words for a root shell, on machines whose only shell is bash, dash or BusyBox' ash. */
+/** Tests argument quoting for a root shell, on machines whose only shell is bash, dash or BusyBox ash. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -39,7 +39,7 @@ if (isMainThread)
   for (const shell of ['bash', 'dash', 'busybox']) {
     const program = whereIs(shell);
     const skip = program === null && process.env['CI'] === undefined ? `there is no ${shell} here` : false;
-    test(`every word arrives as it is where the only shell is ${shell}`, { skip }, async (t) => {
+    test(`every argument arrives unchanged if the only shell is ${shell}`, { skip }, async (t) => {
       const bin = mkdtempSync(join(tmpdir(), 'pw-shell-'));
       t.after(() => rmSync(bin, { recursive: true, force: true }));
       symlinkSync(program ?? '', join(bin, 'sh'));

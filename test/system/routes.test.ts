@@ -27,14 +27,14 @@ test('only a complete neighbor entry has a MAC address', () => {
   assert.equal(macIn(table, '10.0.0.25'), null);
 });
 
-test('the stub of systemd-resolved stands for its upstream servers', () => {
+test('the stub of systemd-resolved is replaced by its upstream servers', () => {
   const upstream = '# nameserver 10.0.0.9\nnameserver 10.0.0.53\nnameserver 10.0.0.1\nsearch lan\n';
   assert.deepEqual(nameServersIn(upstream), ['10.0.0.53', '10.0.0.1']);
   assert.deepEqual(nameServersIn('nameserver 127.0.0.53\n', upstream), ['10.0.0.53', '10.0.0.1']);
   assert.deepEqual(nameServersIn('nameserver 127.0.0.53\n'), []);
 });
 
-test('a name without an address is not located', async () => {
+test('a name that does not resolve has no route', async () => {
   const { address, mac, gateway } = await readRoute('nas.invalid', systemClock);
   assert.deepEqual({ address, mac, gateway }, { address: null, mac: null, gateway: null });
 });

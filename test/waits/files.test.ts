@@ -1,4 +1,4 @@
-/** Puts a pipe that nobody writes to, or an endless device, where a file is expected. The error comes at once. */
+/** Puts a pipe without a writer, or an endless device, where a file is expected. The read must fail at once. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -97,7 +97,7 @@ const FILES: readonly (readonly [name: string, read: (dir: string) => unknown])[
 
 for (const [what, make] of Object.entries(STRANGE))
   for (const [name, read] of FILES)
-    test(`${what} in place of ${name}`, async (t: TestContext) => {
+    test(`rejects ${what} in place of ${name}`, async (t: TestContext) => {
       const dir = tempFolder(t);
       for (const folder of ['plans', 'operations', '.lab']) mkdirSync(join(dir, folder), { mode: 0o700 });
       if (name !== 'home.yaml') writeFileSync(join(dir, 'home.yaml'), '');

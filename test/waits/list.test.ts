@@ -1,7 +1,7 @@
 /**
- * Lists everything in the sources that can wait for somebody else: its limit, and how it ends when the process has to stop. A
- * file that begins to wait for something has to be added, one that no longer does to be removed. (The simulated cluster waits
- * only for its clients, and people who build and test ProxWarden wait themselves.)
+ * Lists every source file that can wait for an external party, with its limit and how the wait ends on a stop signal. Add a
+ * file when it starts to wait, and remove it when it no longer does. The simulated cluster and the development scripts are
+ * exempt.
  */
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
@@ -29,23 +29,23 @@ const SCENARIOS = 'scenarios/scenarios.test.ts';
 
 interface Listed {
   readonly limit: string;
-  /** How the wait ends when the process has to stop; a read of a file is over by then. */
+  /** How the wait ends on a stop signal. A file read has finished by then. */
   readonly stop: string;
   readonly tests: readonly string[];
 }
 const regular: Listed = {
   limit: 'regular files only, opened without waiting',
-  stop: 'over at once',
+  stop: 'ends at once',
   tests: [FILES],
 };
 const ofRoot: Listed = {
-  limit: 'files where only root can put something',
-  stop: 'over at once',
+  limit: 'files that only root can write',
+  stop: 'ends at once',
   tests: ['cli/folders.test.ts'],
 };
 const kernel: Listed = {
   limit: 'the kernel’s own files, which never wait',
-  stop: 'over at once',
+  stop: 'ends at once',
   tests: ['state/owner.test.ts'],
 };
 const poll = (limit: string, ...tests: readonly string[]): Listed => ({
@@ -62,7 +62,7 @@ const deadline = (limit: string, ...tests: readonly string[]): Listed => ({
 const WAITS: Readonly<Record<string, Listed>> = {
   'lib/act/backup/backup-queue.ts': poll('three hours', SCENARIOS),
   'lib/act/copy/wait-for-evidence.ts': poll(
-    'none while it is proven that nothing else runs: each run goes on',
+    'none while it is proven that no other copy runs; each run resumes',
     SCENARIOS,
   ),
   'lib/system/routes.ts': deadline(
@@ -70,12 +70,12 @@ const WAITS: Readonly<Record<string, Listed>> = {
     'system/routes.test.ts',
   ),
   'lib/act/copy/start-gate.ts': poll('twelve seconds', SCENARIOS),
-  'lib/act/copy/verify.ts': poll('the container’s verify time', 'act/failover.test.ts'),
+  'lib/act/copy/verify.ts': poll('the guest’s verify time', 'act/failover.test.ts'),
   'lib/features/drill/act/wait-for-checks.ts': poll('the verify time, two minutes at least', SCENARIOS),
   'lib/features/drill/act/agent-check.ts': poll('twenty seconds for each program', SCENARIOS),
   'lib/act/operation/config-lock.ts': poll('75 seconds', SCENARIOS),
   'lib/features/drill/act/drill.ts': poll('ten seconds', SCENARIOS),
-  'lib/features/drill/act/keep-for-inspection.ts': poll('what --keep says', SCENARIOS),
+  'the value of --keep': poll('what --keep says', SCENARIOS),
   'lib/features/drill/act/yield-to-failover.ts': {
     limit: 'as long as the restore beside it',
     stop: 'ends with that restore',
@@ -87,7 +87,10 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/act/failover/in-place.ts': poll('three seconds', SCENARIOS),
   'lib/act/fence/watch-plugs.ts': poll('15 s between two readings of a plug', SCENARIOS),
   'lib/act/fence/lower-votes.ts': poll('30 s', SCENARIOS),
-  'lib/act/fence/manual-power.ts': poll('15 s for the silence of what is off', 'act/fence-by-hand.test.ts'),
+  '15 s for a powered-off node to stop responding': poll(
+    '15 s for the silence of what is off',
+    'act/fence-by-hand.test.ts',
+  ),
   'lib/act/run/watch-boot.ts': poll('15 min for a node to boot', SCENARIOS),
   'lib/act/fence/switch-power.ts': poll(
     '30 s for a switch, 4 min for a shutdown',
@@ -96,7 +99,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
   ),
   'lib/fence/plug.ts': deadline('the fence’s timeout', PEERS),
   'lib/act/fence/shared-attempt.ts': poll(
-    'two minutes for each driver of the one that is at it',
+    'two minutes per driver of the running attempt',
     'act/fence.test.ts',
   ),
   'lib/fence/redfish.ts': deadline('the fence’s timeout', PEERS),
@@ -111,27 +114,27 @@ const WAITS: Readonly<Record<string, Listed>> = {
     tests: [SCENARIOS],
   },
   'lib/act/operation/read-back.ts': poll(
-    'a minute of silence, or a minute after the request',
+    'a minute without a response, or a minute after the request',
     'act/run-task.test.ts',
   ),
   'lib/act/copy/pct.ts': poll('until the task is listed, some seconds', 'act/pct.test.ts'),
-  'lib/act/original/busy-vm.ts': poll('the container’s rebootGrace', SCENARIOS),
-  'lib/act/original/returned.ts': poll('a start under way, a minute or so', 'act/reconcile.test.ts'),
+  'lib/act/original/busy-vm.ts': poll('the guest’s rebootGrace', SCENARIOS),
+  'a start in progress, about a minute': poll('a start under way, a minute or so', 'act/reconcile.test.ts'),
   'lib/act/copy/dependencies.ts': poll('half an hour', SCENARIOS),
   'lib/act/copy/start-order.ts': poll('ten minutes', SCENARIOS),
   'lib/act/operation/slot-signal.ts': poll(
-    'as long as operations of this run go on; an hour for a turn',
+    'as long as operations of this run continue; an hour for a slot',
     'act/batch.test.ts',
   ),
-  'lib/cli/run/repeat.ts': poll('what --for says, an hour at most', 'cli/again.test.ts'),
+  'the value of --for, at most an hour': poll('what --for says, an hour at most', 'cli/again.test.ts'),
   'lib/cli/session.ts': poll('a second', SCENARIOS),
   'lib/cli/terminal/watch.ts': {
-    limit: 'none: a person looks at it',
+    limit: 'none: interactive',
     stop: 'q, Ctrl-C, the signal',
     tests: ['e2e/watch.test.ts'],
   },
   'lib/cli/terminal/prompt.ts': {
-    limit: 'none: a person thinks',
+    limit: 'none: interactive',
     stop: 'the signal, Ctrl-C, the end of the input',
     tests: ['e2e/init.test.ts'],
   },
@@ -145,7 +148,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/util/clock.ts': { limit: 'is the limit', stop: 'rejects with its reason', tests: ['clock.test.ts'] },
   'lib/system/detach.ts': {
     limit: 'the start of a process',
-    stop: 'over at once',
+    stop: 'ends at once',
     tests: ['e2e/story.test.ts'],
   },
   'lib/system/certificate.ts': regular,
@@ -178,14 +181,14 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/util/cache-file.ts': { ...regular, tests: [FILES, 'inventory/memo.test.ts'] },
   'lib/inventory/program-digests.ts': {
     limit: 'programs that were found to be regular files',
-    stop: 'over at once',
+    stop: 'ends at once',
     tests: ['inventory/files.test.ts'],
   },
   'lib/inventory/secrets.ts': regular,
   'lib/lab/control/client.ts': deadline('15 s for an answer', PEERS),
   'lib/lab/control/runfile.ts': {
     limit: '3 s for a connection',
-    stop: 'over soon',
+    stop: 'ends soon',
     tests: [FILES, 'lab/runfile.test.ts'],
   },
   'lib/observe/certificate.ts': deadline('5 s', PEERS),
@@ -193,46 +196,49 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/observe/probes/dns.ts': deadline('the check’s timeout', PEERS),
   'lib/observe/probe-pool.ts': {
     limit: 'a tenth of a second, as long as probes wait for a slot',
-    stop: 'over soon',
+    stop: 'ends soon',
     tests: ['observe/prober.test.ts'],
   },
   'lib/observe/probes/fping.ts': deadline('the check’s timeout', PEERS, 'observe/probe-fping.test.ts'),
   'lib/observe/probes/http-connect.ts': deadline('the check’s timeout', PEERS),
   'lib/observe/probes/http.ts': deadline('the check’s timeout', PEERS),
   'lib/observe/probes/lookup.ts': {
-    limit: 'the check’s timeout: what is under way is left behind',
+    limit: 'the check’s timeout; a pending lookup is abandoned',
     stop: 'the same',
     tests: ['observe/probe-abort.test.ts'],
   },
   'lib/observe/probes/tcp.ts': deadline('the check’s timeout', PEERS),
   'lib/observe/probes/ups.ts': deadline('the canary’s timeout', 'observe/ups.test.ts'),
   'lib/observe/check-timeouts.ts': deadline(
-    'the check’s timeout, or until its node is known to be dead',
+    'the check’s timeout, or until its node is known to be offline',
     PEERS,
   ),
   'lib/observe/timeout-cache.ts': {
-    limit: 'what it asks has a deadline; what was silent just now is given 0.2 s',
-    stop: 'the look ends, and all questions with it',
+    limit: 'each request has a deadline; a target that just timed out gets 0.2 s',
+    stop: 'the poll ends, and all its requests with it',
     tests: ['observe/silences.test.ts'],
   },
-  'lib/pve/task.ts': poll('four hours for a task, a minute of silence about it', 'pve/task.test.ts'),
+  'four hours for a task, a minute without its status': poll(
+    'four hours for a task, a minute of silence about it',
+    'pve/task.test.ts',
+  ),
   'lib/pve/http/tickets.ts': deadline('the call’s deadline', PEERS),
   'lib/pve/http/transport.ts': deadline('the call’s deadline', PEERS),
   'lib/state/durable.ts': regular,
   'lib/state/events.ts': {
     limit: 'one byte of a file that is open',
-    stop: 'over at once',
+    stop: 'ends at once',
     tests: ['state/records.test.ts'],
   },
   'lib/state/lock/lock.ts': {
     limit: '10 s, on pmxcfs 30 s; it is held for milliseconds',
-    stop: 'over soon',
+    stop: 'ends soon',
     tests: ['state/lock.test.ts'],
   },
   'lib/state/directory/mounts.ts': kernel,
   'lib/state/directory/pmxcfs.ts': {
-    limit: 'ten times to the end of a file; pmxcfs reads on while it holds writes up',
-    stop: 'over at once',
+    limit: 'ten reads to the end of a file; pmxcfs serves reads while it blocks writes',
+    stop: 'ends at once',
     tests: [SCENARIOS],
   },
   'lib/state/lock/owner.ts': kernel,
@@ -244,12 +250,12 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/lab/cli/demo.ts': poll('a minute in all', 'e2e/interrupt.test.ts'),
   'scripts/dev/loader.ts': {
     limit: 'its own bundle',
-    stop: 'over at once',
+    stop: 'ends at once',
     tests: ['dev/loader.test.ts'],
   },
   'lib/cli/commands/drift.ts': {
     limit: 'an inventory file that was just loaded',
-    stop: 'over at once',
+    stop: 'ends at once',
     tests: [FILES],
   },
   'lib/lab/cli/lab.ts': {
@@ -257,7 +263,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
     stop: 'the sleep rejects, and the lab is ended',
     tests: ['e2e/lab-and-demo.test.ts', FILES],
   },
-  'lib/cli/commands/pause.ts': poll('none: `--wait` is a person’s', 'scenarios/scenarios.test.ts'),
+  'lib/cli/commands/pause.ts': poll('none: `--wait` is interactive', 'scenarios/scenarios.test.ts'),
 };
 
 function sources(): Map<string, string> {
@@ -272,17 +278,17 @@ function sources(): Map<string, string> {
   return new Map(files.map((name) => [name, readFileSync(name, 'utf8')]));
 }
 
-test('every file that waits for somebody is listed, with its limit, its end and its tests', (t) => {
+test('every file that waits is listed with its limit, its stop behavior and its tests', (t) => {
   const waiting = [...sources()]
     .filter(([, text]) => WAITING.some((regExp) => regExp.test(text)))
     .map(([name]) => name);
   assert.deepEqual(waiting.toSorted(), Object.keys(WAITS).toSorted());
   for (const [file, { tests }] of Object.entries(WAITS))
     for (const name of tests) assert.ok(existsSync(join('test', name)), `${file}: no test/${name}`);
-  count(t, `${waiting.length} files that wait for somebody, each with a limit, a signal and a test`);
+  count(t, `${waiting.length} files that wait, each with a limit, a signal and a test`);
 });
 
-/** The text between a bracket and its partner. */
+/** The text between a parenthesis and the matching one. */
 function argumentsAt(text: string, open: number): string {
   let depth = 0;
   for (let at = open; at < text.length; at += 1) {
@@ -293,7 +299,7 @@ function argumentsAt(text: string, open: number): string {
   return text.slice(open);
 }
 
-test('every call of the API is given the signal that ends it', () => {
+test('every API call is passed an abort signal', () => {
   const methods = [...Object.keys(DRIVES), 'names', 'certificates', 'config', 'addresses', 'storageServers'];
   const inner =
     'nodeTime timeZone nodeVersion leftOut privileges token backupJobs storages votes qdevice replicationJobs replicas tagAccess'.split(

@@ -1,5 +1,5 @@
 /**
- * Tests every kind of wait with a peer that never answers, and with one that sends a byte now and then for ever. Each wait ends
+ * Tests every kind of wait with a peer that never responds, and with one that sends single bytes forever. Each wait ends
  * at its limit, and at once when the process has to stop. Sockets and processes are real; list.test.ts makes sure that nothing
  * is missing.
  */
@@ -37,7 +37,7 @@ import { eventually, probe, script, silentPort } from '../observe/probe-helpers.
 import { client } from '../pve/harness.ts';
 import { password } from '../secrets.ts';
 
-/** As short as possible, but longer than an honest answer takes on a busy machine. */
+/** As short as possible, but longer than a normal response takes on a busy machine. */
 const LIMIT_MS = 400;
 /** The time in which every wait has to end. A busy machine needs longer for everything. */
 const ENDS_WITHIN_MS = 15_000;
@@ -65,7 +65,7 @@ interface Asked {
 
 interface Wait {
   readonly name: string;
-  /** The message when the wait is given up. */
+  /** The message when the wait times out. */
   readonly says: RegExp;
   readonly ask: (asked: Asked, t: TestContext) => Promise<unknown>;
   /** The text before the endless bytes. */
@@ -132,7 +132,7 @@ const WAITS: readonly Wait[] = [
     },
   },
   {
-    name: 'an endpoint’s view, and whether a node answers',
+    name: 'an endpoint view and a node reachability test',
     head: HTTP_HEAD,
     says: /no (answer|connection) within \d s.*false/,
     ask: async ({ port, clock, signal }, t) => {
@@ -155,27 +155,27 @@ const WAITS: readonly Wait[] = [
     },
   },
   {
-    name: 'an http probe',
+    name: 'an http check',
     head: HTTP_HEAD,
     says: /no answer within 400 ms/,
     ask: ({ port, limitMs: timeoutMs, signal }) =>
       probe({ ...HTTP_PROBE, url: `http://127.0.0.1:${port}/`, body: 'never' }, { timeoutMs, signal }),
   },
   {
-    name: 'an http probe, its TLS handshake',
+    name: 'the TLS handshake of an http check',
     head: TLS_HEAD,
     says: /no answer within 400 ms/,
     ask: ({ port, limitMs: timeoutMs, signal }) =>
       probe({ ...HTTP_PROBE, url: `https://127.0.0.1:${port}/` }, { timeoutMs, signal }),
   },
   {
-    name: 'an exec probe',
+    name: 'an exec check',
     says: /no answer within 400 ms|timed out after 800 ms/,
     ask: ({ program, limitMs: timeoutMs, signal }) =>
       probe({ kind: 'exec', path: program, args: [] }, { timeoutMs, signal }),
   },
   {
-    name: 'a ping probe',
+    name: 'a ping check',
     says: /no answer within 400 ms/,
     ask: ({ folder, limitMs: timeoutMs, signal }) =>
       probe({ kind: 'ping', host: '10.255.255.1' }, { path: `${folder}:/usr/bin:/bin`, timeoutMs, signal }),
@@ -271,7 +271,7 @@ const WAITS: readonly Wait[] = [
     ask: ({ port, clock, signal }) => readCertificate(`https://127.0.0.1:${port}`, { clock, signal }),
   },
   {
-    name: 'a service that people are told by',
+    name: 'an ntfy target',
     head: HTTP_HEAD,
     says: /was not told: no answer within 10 s/,
     ask: (asked, t) =>
@@ -308,7 +308,7 @@ const WAITS: readonly Wait[] = [
       ),
   },
   {
-    name: 'a program that tells people',
+    name: 'an exec notification target',
     says: /was not told: timed out after 400 ms/,
     ask: (asked, t) =>
       deliver(
@@ -323,7 +323,7 @@ const WAITS: readonly Wait[] = [
       ),
   },
   {
-    name: 'a monitor of the runs',
+    name: 'a heartbeat monitor',
     head: HTTP_HEAD,
     says: /the heartbeat was not heard: no answer within 5 s/,
     ask: async (asked, t) => {
@@ -359,8 +359,8 @@ const WAITS: readonly Wait[] = [
   },
 ];
 
-/** Other people's programs. The wait is over when they end, and not when a process ends that they have left behind. */
-const LEAVES = ['an exec probe', 'a ping probe', 'a hook', 'a root shell'].map((name) => {
+/** External programs. The wait ends when they exit, even if they leave a child process behind. */
+const LEAVES = ['an exec check', 'a ping check', 'a hook', 'a root shell'].map((name) => {
   const left = WAITS.find((wait) => wait.name === name)?.ask;
   assert.ok(left !== undefined);
   return { name, left };
@@ -415,7 +415,7 @@ async function outcome(work: Promise<unknown>): Promise<string> {
 async function inTime<T>(work: Promise<T>, name: string): Promise<T> {
   const late = new AbortController();
   const timer = systemClock.sleep(ENDS_WITHIN_MS, late.signal).then(
-    () => assert.fail(`${name} goes on and on`),
+    () => assert.fail(`${name} did not end`),
     () => undefined,
   );
   try {
@@ -427,10 +427,10 @@ async function inTime<T>(work: Promise<T>, name: string): Promise<T> {
   }
 }
 
-describe('a peer that', { concurrency: 8 }, () => {
+describe('waits for a peer', { concurrency: 8 }, () => {
   for (const how of ['mute', 'dripping'] as const)
     for (const { name, ask, says, head = '' } of WAITS)
-      test(`is ${how}: ${name} is given up at its limit`, async (t) => {
+      test(`${name} times out if the peer is ${how}`, async (t) => {
         const place = await peer(t, how, head);
         const asked = { ...place, signal: undefined, limitMs: LIMIT_MS, clock: fast };
         // Limits that can be set use real time, and the code's own pass faster.
@@ -440,7 +440,7 @@ describe('a peer that', { concurrency: 8 }, () => {
       });
 
   for (const { name, ask } of WAITS)
-    test(`is mute: ${name} is given up when the process is to stop`, async (t) => {
+    test(`${name} is aborted by a stop signal`, async (t) => {
       const place = await peer(t, 'mute', '');
       const controller = new AbortController();
       const { signal } = controller;
@@ -455,13 +455,13 @@ describe('a peer that', { concurrency: 8 }, () => {
     });
 
   for (const { name, left } of LEAVES)
-    test(`is a program that ends and leaves one behind which keeps its output open: ${name} does not wait for it`, async (t) => {
+    test(`${name} does not wait for a leftover child process that keeps the output open`, async (t) => {
       const { dir, file } = script(
         t,
         'ping',
         'sleep 30 & echo $! >"$(dirname "$0")/pid"; echo proxwarden: ended 0',
       );
-      // This fping doesn't answer for some hosts, so ping is asked.
+      // This fping reports nothing for some hosts, so ping is used.
       for (const other of ['fping', 'ssh']) copyFileSync(file, join(dir, other));
       const asked = {
         port: 0,
@@ -486,12 +486,12 @@ describe('a peer that', { concurrency: 8 }, () => {
       assert.ok(tookMs < 10_000);
     });
 
-  test('does not even accept: a tcp probe is given up at its limit, and when the process is to stop', async (t) => {
+  test('a tcp check that is never accepted times out, and is aborted by a stop signal', async (t) => {
     const port = await silentPort(t);
     await givenUp((more) => probe({ kind: 'tcp', host: '127.0.0.1', port }, more));
   });
 
-  test('is a mute name server: a dns probe is given up at its limit, and when the process is to stop', async (t) => {
+  test('a dns check of a mute server times out, and is aborted by a stop signal', async (t) => {
     const socket = createSocket('udp4');
     socket.bind(0, '127.0.0.1');
     await once(socket, 'listening');

@@ -1,9 +1,9 @@
 /**
- * Sends SIGTERM in each step of an operation that the undisturbed run has journalled. The command ends within a second and says
- * where the operation stands and who goes on with it. The next run does so, and is stopped in the step after that, until
- * nothing is left to stop. The end is that of the undisturbed run. On virtual time.
+ * Sends SIGTERM in each step that the undisturbed run has journaled. The command ends within a second, and reports the state
+ * of the operation and what resumes it. The next run resumes it and is stopped in the following step, until no step is
+ * left. The end state is that of the undisturbed run. Uses the virtual clock.
  *
- * SOAK=1 takes all stories, and also stops each step in a story of its own; STEPS_STORY=word: those with that word.
+ * SOAK=1 runs all stories, and also stops each step in a separate story; STEPS_STORY=word runs those with that word.
  */
 import assert from 'node:assert/strict';
 import { setMaxListeners } from 'node:events';
@@ -23,13 +23,13 @@ import { type Stage } from '../scenarios/harness/stage.ts';
 const ALL = process.env['SOAK'] !== undefined;
 const WORD = process.env['STEPS_STORY'];
 
-/** Both identities of a failover, the way back, and operations by hand. */
+/** Failovers with both identities, a failback, and manual operations. */
 const USUAL = [
-  'a failover of a dead node, with a fence and hooks',
+  'a failover from a failed node, with a fence and hooks',
   'a failover with the same vmid',
-  'a failback',
-  'a backup by hand',
-  'a restore by hand',
+  'a failback to its own vmid, over the original',
+  'a manual backup',
+  'a manual restore',
 ];
 const CHOSEN = STORIES.filter(({ name }) =>
   WORD === undefined ? ALL || USUAL.includes(name) : name.includes(WORD),
@@ -38,7 +38,7 @@ const CHOSEN = STORIES.filter(({ name }) =>
 /** A step of an undisturbed run. */
 interface Moment {
   readonly step: string;
-  /** The time from the command's beginning to the signal. */
+  /** The time from the start of the step to the signal. */
   readonly afterMs: number;
 }
 
@@ -69,7 +69,7 @@ async function undisturbed(story: Story): Promise<{ whole: Told; moments: readon
       afterMs: Math.floor(((endedAt ?? startedAt) - startedAt) / 2),
     }));
   });
-  assert.ok(moments.length > 0, 'it has steps');
+  assert.ok(moments.length > 0, 'the operation has no steps');
   return { whole, moments };
 }
 
@@ -101,7 +101,7 @@ function stoppedIn({ afterMs }: Moment, hasBegun: () => boolean, stopped: Stoppe
   };
 }
 
-/** Asserts that one line says where the operation stands, and who goes on with it, unless nothing of it goes on. */
+/** Asserts that one line reports the state of the operation, and what resumes it if it is still running. */
 function assertSaid(said: string, { id, status }: Operation): void {
   const [line, ...others] = said.split('\n').filter((one) => one.startsWith('proxwarden: '));
   // The last step was over before the signal arrived.
@@ -141,7 +141,7 @@ async function stopIn(story: Story, whole: Told, moments: readonly Moment[]): Pr
       };
       await step(moment === moments[0] ? story.cut : 'cron');
       const op = now();
-      assert.ok(op !== undefined && stopped.tookMs !== null, `it does not come to ${moment.step}`);
+      assert.ok(op !== undefined && stopped.tookMs !== null, `the run did not reach ${moment.step}`);
       assert.equal(stage.exit, 1, moment.step);
       // Proxmox VE checks once a second whether a task that it stops has ended.
       assert.ok(stopped.tookMs <= 2_000, `${moment.step}: it ended after ${stopped.tookMs} ms`);
@@ -154,17 +154,17 @@ async function stopIn(story: Story, whole: Told, moments: readonly Moment[]): Pr
   });
 }
 
-describe('SIGTERM in each step of', () => {
+describe('recovers from SIGTERM in each step of', () => {
   let stops = 0;
   for (const story of CHOSEN)
     test(story.name, async (t) => {
       const { whole, moments } = await undisturbed(story);
       const alone = moments.map((moment) => [moment]);
-      // An operation that a person began and interrupted is ended by the next run, and not resumed.
+      // The next run ends an interrupted manual operation, and does not resume it.
       const ways = story.maybe === true ? alone : ALL ? [moments, ...alone] : [moments];
       for (const way of ways) await stopIn(story, whole, way);
       stops += ways.flat().length;
       t.diagnostic(moments.map((moment) => moment.step).join(', '));
     });
-  test('all of it', (t) => count(t, `${stops} stops by SIGTERM, each in a step of an operation`));
+  test('summary', (t) => count(t, `${stops} stops by SIGTERM, each in a step of an operation`));
 });
