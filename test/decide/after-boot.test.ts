@@ -13,7 +13,7 @@ const task = (type: string, endedAt: number, more: object = {}) => ({
   ...more,
 });
 
-/** The container's node booted two minutes ago, and the container is stopped there. */
+/** The guest's node booted two minutes ago, and the guest is stopped. */
 function booted(autostart: 'pve' | 'proxwarden' = 'proxwarden', uptimeSeconds: number | null = 120): World {
   const w = world().entry('dns', { failover: { autostart } }).answers('dns', 'silent');
   w.stops('pve1', 101, { lastTask: task('vzstart', BOOTED - 9 * MINUTE) });
@@ -21,7 +21,7 @@ function booted(autostart: 'pve' | 'proxwarden' = 'proxwarden', uptimeSeconds: n
   return w.record('dns', { lastHealthyAt: BOOTED - MINUTE });
 }
 
-test('after a boot the current copy is started at once, whatever automatic failovers are forbidden by', () => {
+test('starts the current copy right after a boot, even if automatic failover is blocked', () => {
   for (const w of [
     booted(),
     booted().entry('dns', { failover: { autostart: 'proxwarden', auto: false, restart: 0 } }),
@@ -39,11 +39,11 @@ test('after a boot the current copy is started at once, whatever automatic failo
 });
 
 const not: readonly (readonly [string, World])[] = [
-  ['PVE does it', booted('pve')],
+  ['PVE handles the autostart', booted('pve')],
   ['its node has not reported yet', booted('proxwarden', null)],
-  ['the boot was before it last answered', booted('proxwarden', 86_400)],
+  ['the guest has passed its checks since the boot', booted('proxwarden', 86_400)],
   [
-    'it was started since the boot',
+    'the guest was started since the boot',
     booted().changeDetail('pve1', 101, { lastTask: task('vzstart', NOW - MINUTE) }),
   ],
   [
@@ -52,20 +52,26 @@ const not: readonly (readonly [string, World])[] = [
       lastTask: task('vzstart', NOW - MINUTE, { ok: false, ours: true }),
     }),
   ],
-  ['a start is under way', booted().changeDetail('pve1', 101, { starting: 'vzstart' })],
+  ['a start is in progress', booted().changeDetail('pve1', 101, { starting: 'vzstart' })],
   [
-    'a person had stopped it',
+    'an operator stopped the guest',
     booted().changeDetail('pve1', 101, { lastTask: task('vzstop', BOOTED - MINUTE) }),
   ],
   ['it runs', booted().changeDetail('pve1', 101, { status: 'running' })],
-  ['it can’t be read', booted().but((w) => void w.view.details.splice(0))],
-  ['its node does not answer', booted().but((w) => void (w.node('pve1').apiAnswers = false))],
-  ['an earlier failure', booted().record('dns', { error: { at: NOW, reason: 'no', operation: 'op-1' } })],
-  ['it is locked', booted().changeDetail('pve1', 101, { lock: 'backup' })],
+  ['the guest cannot be read', booted().but((w) => void w.view.details.splice(0))],
+  ['the node does not respond', booted().but((w) => void (w.node('pve1').apiAnswers = false))],
+  [
+    'the guest is in the error state',
+    booted().record('dns', { error: { at: NOW, reason: 'no', operation: 'op-1' } }),
+  ],
+  ['the guest is locked', booted().changeDetail('pve1', 101, { lock: 'backup' })],
   ['the lineage is in doubt', booted().but((w) => w.view.details.push(detailOf('pve2', 1_000_101)))],
-  ['it is only observed', booted().entry('dns', { mode: 'observe', failover: { autostart: 'proxwarden' } })],
+  [
+    'the guest has mode: observe',
+    booted().entry('dns', { mode: 'observe', failover: { autostart: 'proxwarden' } }),
+  ],
 ];
 for (const [what, w] of not)
-  test(`after a boot nothing is started at once: ${what}`, () => {
+  test(`does not start a guest right after a boot: ${what}`, () => {
     assert.notEqual(w.decides().kind, 'start');
   });

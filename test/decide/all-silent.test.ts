@@ -4,7 +4,7 @@ import { clusterDownAlert } from '../../lib/decide/nodes/cluster-down.ts';
 import { MINUTE, NOW, probeOf } from './parts.ts';
 import { world, type World } from './world.ts';
 
-/** The whole cluster is silent, and pve1 had been switched off before. */
+/** No node of the cluster responds, and pve1 was fenced earlier. */
 function dead(nodes: readonly string[] = ['pve1', 'pve2', 'pve3']): World {
   const w = world();
   Object.assign(w.view, { via: null, quorate: false, remembered: NOW - MINUTE });
@@ -13,7 +13,7 @@ function dead(nodes: readonly string[] = ['pve1', 'pve2', 'pve3']): World {
   return w;
 }
 
-test('it names the silent nodes, the one that was switched off, and what to do first', () => {
+test('the alert names the unresponsive nodes, the fenced node and the first step', () => {
   const w = dead();
   const said = clusterDownAlert(w, w.view);
   assert.match(
@@ -30,7 +30,7 @@ test('it names the silent nodes, the one that was switched off, and what to do f
   assert.match(clusterDownAlert(w, w.view)?.next ?? '', /`proxwarden fence status`/);
 });
 
-test('of two nodes the one that went on alone comes first', () => {
+test('of two nodes, the alert starts with the one that continued alone', () => {
   const w = dead(['pve1', 'pve2']);
   assert.match(
     clusterDownAlert(w, w.view)?.next ?? '',
@@ -38,7 +38,7 @@ test('of two nodes the one that went on alone comes first', () => {
   );
 });
 
-test('silent canaries: it may be this machine’s network', () => {
+test('the ProxWarden host’s network is suspected if the canaries are down', () => {
   const w = dead();
   w.observation.canaries = w.observation.canaries.map(() => probeOf('silent'));
   assert.equal(clusterDownAlert(w, w.view), null);

@@ -1,6 +1,6 @@
 /**
- * Tests when ProxWarden gives quorum again to the last of two nodes after its reboot: each condition by itself, and the
- * sequences that would lead to two clusters, or two copies.
+ * Tests when ProxWarden restores quorum on the last of two nodes after its reboot: each condition separately, and the
+ * sequences that would lead to split-brain.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -34,7 +34,7 @@ const ALONE: BootedAlone = {
   mayGoOn: false,
 };
 
-/** pve1 has died, dns was restored on pve2 as CT 1000101, and pve2 has been rebooted. */
+/** pve1 has failed, dns was restored on pve2 as CT 1000101, and pve2 has been rebooted. */
 class Rebooted extends World {
   alone = ALONE;
   machine = { addresses: ['10.0.0.5'], upMs: 2 * MINUTE };
@@ -78,11 +78,11 @@ class Rebooted extends World {
   }
 }
 
-test('it had quorum alone, and the plug of the other one has said off ever since', () => {
+test('restores quorum if the node last had it alone and the other plug has reported off since', () => {
   assert.equal(whyNotRegainQuorum(new Rebooted().question()), null);
 });
 
-/** Canaries that are down together with the two nodes, beside those that answer. */
+/** Adds canaries that are down together with the two nodes. */
 function withGuests(w: Rebooted, ...answering: readonly string[]): RegainQuorumInput {
   w.record('db', { identity: { ...identityOf(), vmid: 102, ips: ['10.0.0.102'] } });
   w.view.bootedAlone = ALONE;
@@ -97,7 +97,7 @@ function withGuests(w: Rebooted, ...answering: readonly string[]): RegainQuorumI
   return w.question();
 }
 
-test('its own guests are no canaries before they may start', () => {
+test('the node’s own guests do not count as canaries before they can start', () => {
   assert.equal(whyNotRegainQuorum(withGuests(new Rebooted(), 'ping 10.0.0.1')), null);
   assert.match(whyNotRegainQuorum(withGuests(new Rebooted())) ?? '', /canaries do not answer/);
 });
@@ -105,65 +105,73 @@ test('its own guests are no canaries before they may start', () => {
 const brake = { since: NOW, until: null, by: 'anna', reason: '' };
 const REFUSED: readonly (readonly [string, (w: Rebooted) => unknown, RegExp])[] = [
   [
-    'both were there at the last quorum',
+    'both nodes were in the last quorum',
     (w) => (w.booted = { pve1: NOW - HOUR, pve2: NOW - HOUR }),
     /was not alone/,
   ],
-  ['the other one was alone at the last quorum', (w) => (w.booted = { pve1: NOW - HOUR }), /was not alone/],
+  ['the other node was alone in the last quorum', (w) => (w.booted = { pve1: NOW - HOUR }), /was not alone/],
   ['the state is lost', (w) => (w.booted = {}), /was not alone/],
   ['two_node: 1', (w) => (w.alone = { ...ALONE, votes: 'two-node' }), /two_node: 1/],
-  ['a third vote', (w) => (w.alone = { ...ALONE, votes: 'device' }), /third vote/],
+  ['there is a QDevice', (w) => (w.alone = { ...ALONE, votes: 'device' }), /third vote/],
   [
-    'the runner is one of the two',
+    'the ProxWarden host is one of the two nodes',
     (w) => (w.machine = { addresses: ['10.0.0.11'], upMs: HOUR }),
     /this machine is one of the two/,
   ],
-  ['a pause', (w) => (w.state.paused = brake), /paused by anna/],
-  ['its maintenance', (w) => (w.state.maintenance['home/pve2'] = brake), /pve2 is in maintenance by anna/],
+  ['ProxWarden is paused', (w) => (w.state.paused = brake), /paused by anna/],
   [
-    'somebody works on the other one',
+    'the node is in maintenance',
+    (w) => (w.state.maintenance['home/pve2'] = brake),
+    /pve2 is in maintenance by anna/,
+  ],
+  [
+    'the other node is in maintenance',
     (w) => (w.state.maintenance['home/pve1'] = brake),
     /pve1 is in maintenance by anna/,
   ],
-  ['a broken inventory', (w) => (w.inventoryIsBroken = true), /the inventory is broken/],
+  ['the inventory is invalid', (w) => (w.inventoryIsBroken = true), /the inventory is broken/],
   ['there is no plug', (w) => delete w.fences['pve1'], /pve1 has no plug/],
-  ['a plug that was never tried', (w) => (w.state.takesDown = {}), /has never been seen to take it down/],
+  ['the plug was never rehearsed', (w) => (w.state.takesDown = {}), /has never been seen to take it down/],
   [
-    'another plug than the one tried',
+    'the plug has changed since the rehearsal',
     (w) => (w.state.takesDown['home/pve1'] = { other: 1 }),
     /never been seen/,
   ],
-  ['somebody has switched the other one on', (w) => w.unread().reads('pve1', 'on'), /says on/],
-  ['one of its two plugs is on', (w) => w.reads('pve1', 'on', 'redfish'), /says on/],
-  ['a silent plug', (w) => w.unread().reads('pve1', 'unknown'), /does not say off/],
-  ["a person's word alone", (w) => w.unread().reads('pve1', 'off', 'manual'), /does not say off/],
+  ['the other node was powered on', (w) => w.unread().reads('pve1', 'on'), /says on/],
+  ['one of the other node’s two plugs is on', (w) => w.reads('pve1', 'on', 'redfish'), /says on/],
+  ['the plug does not respond', (w) => w.unread().reads('pve1', 'unknown'), /does not say off/],
   [
-    'the other one answers',
+    'there is only a manual confirmation',
+    (w) => w.unread().reads('pve1', 'off', 'manual'),
+    /does not say off/,
+  ],
+  [
+    'the other node responds',
     (w) => (w.alone = { ...ALONE, otherAnswers: true }),
     /something answers at the address/,
   ],
   [
-    'swapped plugs: its own says off while it runs',
+    'the plugs are swapped, so the running node’s plug reports off',
     (w) => w.unread().reads('pve1', 'off').reads('pve2', 'off'),
     /the plugs may be swapped/,
   ],
-  ['a run since has not read off', (w) => (w.otherOff = undefined), /not every run since/],
+  ['a run since then did not read the plug as off', (w) => (w.otherOff = undefined), /not every run since/],
   [
     'a power cut has just ended',
     (w) => (w.otherOff = { at: NOW - HOUR }),
     /after a power cut it looks at the plug of pve1 once more/,
   ],
   [
-    'the runs ceased',
+    'the runs have stopped',
     (w) => {
       w.otherOff = { at: NOW - HOUR };
       w.machine.upMs = 48 * HOUR;
     },
     /nobody has looked at the plug of pve1 since 1 h ago/,
   ],
-  ['a clock that was set back', (w) => (w.otherOff = { at: NOW + HOUR }), /nobody has looked/],
+  ['the clock was set back', (w) => (w.otherOff = { at: NOW + HOUR }), /nobody has looked/],
   [
-    'what would start has moved to another cluster',
+    'a guest that would start has moved to another cluster',
     (w) => w.record('dns', { current: copyOf({ cluster: 'attic', node: 'pve9', vmid: 500 }) }),
     /CT 1000101 \(dns\) would start there, and dns was last seen elsewhere/,
   ],
@@ -179,41 +187,44 @@ const REFUSED: readonly (readonly [string, (w: Rebooted) => unknown, RegExp])[] 
   ],
   ['there is no canary', (w) => (w.observation.canaries = []), /canaries do not answer/],
   [
-    'the runner is cut off',
+    'the ProxWarden host is cut off',
     (w) => (w.observation.canaries = [probeOf('silent'), probeOf('silent')]),
     /canaries do not answer/,
   ],
 ];
 for (const [what, change, expected] of REFUSED)
-  test(`a person has to type it: ${what}`, () => {
+  test(`leaves restoring quorum to an operator: ${what}`, () => {
     const world = new Rebooted();
     change(world);
-    assert.match(whyNotRegainQuorum(world.question()) ?? 'it is typed', expected);
+    assert.match(whyNotRegainQuorum(world.question()) ?? 'quorum is restored', expected);
   });
 
 const LIVES: readonly (readonly [string, (w: Rebooted) => unknown])[] = [
-  ['the cluster calls it online', (w) => (w.node('pve1').online = true)],
-  ['it answers a ping', (w) => (w.node('pve1').pingAnswers = true)],
-  ['a ping, while the rest has no quorum', (w) => (w.view.bootedAlone = { ...ALONE, otherAnswers: true })],
+  ['the cluster reports it online', (w) => (w.node('pve1').online = true)],
+  ['it responds to a ping', (w) => (w.node('pve1').pingAnswers = true)],
   [
-    'it refuses connections, as one that has booted alone',
+    'it responds to a ping while the cluster has no quorum',
+    (w) => (w.view.bootedAlone = { ...ALONE, otherAnswers: true }),
+  ],
+  [
+    'it refuses connections, like a node that has booted alone',
     (w) => Object.assign(w.view.endpoints[0] ?? {}, { ok: false, failure: 'network', silent: undefined }),
   ],
 ];
-/** The power of pve1, which is silent, and whose plug says off. */
+/** The power state of pve1, which does not respond and whose plug reports off. */
 function powerAfter(change: (w: Rebooted) => unknown): string {
   const world = new Rebooted().dies('pve1').but(silentEndpoint);
   change(world);
   const { inventory, observation, state } = world.question();
   return observedPeerPower(inventory, state, observation.clusters['home'] ?? assert.fail(), 'pve1');
 }
-test('a node that is silent and whose plug says off has no power', () =>
+test('a node is off if it does not respond and its plug reports off', () =>
   assert.equal(
     powerAfter(() => undefined),
     'off',
   ));
 for (const [what, change] of LIVES)
-  test(`any sign of life outweighs a plug that says off: ${what}`, () =>
+  test(`any sign of life outweighs a plug that reports off: ${what}`, () =>
     assert.equal(powerAfter(change), 'on'));
 
 function silentEndpoint({ view }: World): void {
@@ -232,7 +243,7 @@ const LOOK: PeerPoll = {
 
 type Seen = Partial<PeerPoll> & { readonly minute: number };
 
-/** The record after looks at these minutes; undefined: the other node may have had power. */
+/** The record after polls at these minutes; undefined: the other node may have had power. */
 function after(...looks: readonly Seen[]): OffSince | undefined {
   let known: OffSince | undefined;
   for (const { minute, ...look } of looks)
@@ -244,25 +255,25 @@ const alone = { minute: 0, hasQuorum: true };
 /** Both machines had no power for two hours, and have been up for some minutes. */
 const back = { minute: 125, upMs: 4 * MINUTE, nodeUpMs: 2 * MINUTE };
 
-test('the watch begins with quorum, and goes on from run to run', () => {
+test('the power-off record starts with quorum and continues from run to run', () => {
   assert.deepEqual(after(alone), { at: 0 });
   assert.deepEqual(after(alone, { minute: 1 }, { minute: 2 }), { at: 2 });
   assert.equal(after({ minute: 1 }), undefined);
   assert.equal(after({ ...alone, power: 'unknown' }), undefined);
 });
 
-test('power in between ends it, for good', () => {
+test('the record ends permanently if the other node had power in between', () => {
   assert.equal(after(alone, { minute: 1, power: 'on' }, { minute: 2 }), undefined);
   assert.deepEqual(after(alone, { minute: 1, power: 'on' }, { minute: 2, hasQuorum: true }), { at: 2 });
 });
 
-test('a plug that is silent for some runs ends nothing, one that is for long does', () => {
+test('the record survives a few runs without a response from the plug, but not many', () => {
   assert.deepEqual(after(alone, { minute: 1, power: 'unknown' }, { minute: 2 }), { at: 2 });
   const silent = Array.from({ length: 20 }, (_, n) => ({ minute: n + 1, power: 'unknown' as const }));
   assert.equal(after(alone, ...silent, { minute: 21 }), undefined);
 });
 
-test('one power cut that took the runner, too, is forgiven', () => {
+test('the record survives one power cut that also took down the ProxWarden host', () => {
   assert.deepEqual(after(alone, back), { at: 125, cut: NOW + 125 * MINUTE });
   // The plug, the node, or the clock of a Raspberry Pi may need longer.
   assert.deepEqual(after(alone, { ...back, minute: 123, power: 'unknown' }, back)?.at, 125);
@@ -271,13 +282,17 @@ test('one power cut that took the runner, too, is forgiven', () => {
 });
 
 const FORGOTTEN: readonly (readonly [string, readonly Seen[]])[] = [
-  ['a second one', [alone, back, { ...back, minute: 300 }]],
-  ['the runner was up, and its runs had ceased', [alone, { ...back, upMs: DAY }]],
-  ['the runner has been up for an hour without a run', [alone, { ...back, upMs: HOUR, nodeUpMs: HOUR }]],
-  ['only the runner had no power', [alone, { ...back, nodeUpMs: DAY }]],
-  ['nobody knows how long the runner has run', [alone, { ...back, upMs: null }]],
-  ['a state of last week', [alone, { ...back, minute: 7 * 24 * 60 }]],
-  ['runs had ceased before the cut', [alone, { minute: 60, upMs: DAY }, back]],
+  ['a second power cut', [alone, back, { ...back, minute: 300 }]],
+  ['the ProxWarden host was up, but its runs had stopped', [alone, { ...back, upMs: DAY }]],
+  [
+    'the ProxWarden host has been up for an hour without a run',
+    [alone, { ...back, upMs: HOUR, nodeUpMs: HOUR }],
+  ],
+  ['only the ProxWarden host lost power', [alone, { ...back, nodeUpMs: DAY }]],
+  ['the uptime of the ProxWarden host is unknown', [alone, { ...back, upMs: null }]],
+  ['the state is a week old', [alone, { ...back, minute: 7 * 24 * 60 }]],
+  ['the runs had stopped before the power cut', [alone, { minute: 60, upMs: DAY }, back]],
 ];
 for (const [what, looks] of FORGOTTEN)
-  test(`after a gap a person decides: ${what}`, () => assert.equal(after(...looks), undefined));
+  test(`an operator decides after a gap in the runs: ${what}`, () =>
+    assert.equal(after(...looks), undefined));

@@ -18,7 +18,7 @@ function guest(vmid: number, node: string): GuestView {
   };
 }
 
-test('the same as going through the list, however long it is, and when it has grown', () => {
+test('the lookup by vmid matches a linear search, for any list length and after additions', () => {
   const some = (most: number): fc.Arbitrary<number[]> =>
     fc.array(fc.integer({ min: 100, max: 160 }), { maxLength: most, size: 'max' });
   fc.assert(

@@ -1,4 +1,4 @@
-/** Tests the smaller decisions about backups: notes, mode, encryption, owner, room for a fresh one. */
+/** Tests the smaller decisions about backups: notes, mode, encryption, owner, free space for a fresh one. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encryptionKeyProblem } from '../../lib/decide/backups/encryption.ts';
@@ -17,7 +17,7 @@ const NOTES: BackupNotes = {
   operation: 'op-20261122T201647-a1b2c3',
 };
 
-test('our notes are one line that says what it is for, and are known again', () => {
+test('backup notes are one line that states the purpose and can be parsed again', () => {
   const text = formatBackupNotes(NOTES);
   assert.equal(text, 'ProxWarden: dns epoch 2, before a failover, op-20261122T201647-a1b2c3');
   assert.deepEqual(parseBackupNotes(text), { container: 'dns', epoch: 2 });
@@ -26,7 +26,7 @@ test('our notes are one line that says what it is for, and are known again', () 
   assert.deepEqual(parseBackupNotes(longest), { container: 'x'.repeat(63), epoch: 999_999 });
 });
 
-test('what a person adds in further lines stays ours; a changed line, or one around it, does not', () => {
+test('notes stay ours with added lines, but not if our line is changed or embedded', () => {
   const text = formatBackupNotes(NOTES);
   assert.deepEqual(parseBackupNotes(`${text}\r\nthe last one with the old disk`), {
     container: 'dns',
@@ -63,7 +63,7 @@ const MODE: BackupModeInput = {
 const onLocal = [{ key: 'rootfs', storage: 'local' }];
 
 const modes: readonly (readonly [string, Partial<BackupModeInput>, string, RegExp | null])[] = [
-  ['all volumes can', {}, 'snapshot', null],
+  ['all volumes support snapshots', {}, 'snapshot', null],
   [
     'one can’t',
     { volumes: [...MODE.volumes, ...onLocal] },
@@ -71,7 +71,7 @@ const modes: readonly (readonly [string, Partial<BackupModeInput>, string, RegEx
     /rootfs on local \(dir\) has no snapshots/,
   ],
   ['a type that PVE does not ship', { volumes: [{ key: 'rootfs', storage: 'odd' }] }, 'snapshot', null],
-  ['types not known', { volumes: onLocal, types: new Map() }, 'snapshot', null],
+  ['unknown storage types', { volumes: onLocal, types: new Map() }, 'snapshot', null],
   ['an explicit stop', { requested: 'stop', volumes: onLocal }, 'stop', null],
   ['an explicit suspend', { requested: 'suspend' }, 'suspend', /since the inventory says so/],
   [
@@ -80,7 +80,7 @@ const modes: readonly (readonly [string, Partial<BackupModeInput>, string, RegEx
     'snapshot',
     /suspend, since/,
   ],
-  ['stopped: there is nothing to say', { running: false, volumes: onLocal }, 'suspend', null],
+  ['no warning for a stopped guest', { running: false, volumes: onLocal }, 'suspend', null],
   ['onto NFS', { volumes: onLocal, target: 'nas' }, 'suspend', /ACLs and file capabilities get lost/],
 ];
 for (const [what, patch, mode, said] of modes)
@@ -92,7 +92,7 @@ for (const [what, patch, mode, said] of modes)
     assert.equal(choice.warn, patch.target === 'nas');
   });
 
-test('an encrypted backup and the key of this cluster', () => {
+test('an encrypted backup is checked against the key of this cluster', () => {
   const long = 'aa:bb:cc:dd:ee:ff:00:11:22:33';
   const pbs = (encryptionKey: string | null) => ({ storage: 'pbs', encryptionKey });
   assert.equal(encryptionKeyProblem(null, pbs(null)), null);
@@ -109,7 +109,7 @@ test('an encrypted backup and the key of this cluster', () => {
   );
 });
 
-test('snapshots of a backup server are told by their form', () => {
+test('backup server snapshots are recognized by their volume ID', () => {
   assert.ok(isPbsSnapshot('pbs:backup/ct/101/2026-11-22T20:16:47Z'));
   assert.ok(isPbsSnapshot('pbs:backup/vm/101/2026-11-22T20:16:47Z'));
   for (const other of [
@@ -119,7 +119,7 @@ test('snapshots of a backup server are told by their form', () => {
     assert.ok(!isPbsSnapshot(other));
 });
 
-test('of which copy a backup is, by what is inside', () => {
+test('the contents of a backup determine which copy it belongs to', () => {
   const guest = containerOf();
   const original = { guest, current: copyOf(), macs: [MAC] };
   const copy = { guest, current: at('pve2/1000101@1'), macs: [MAC] };
@@ -150,7 +150,7 @@ function room(patch: Readonly<Record<string, unknown>>, backups = [backupOf({ si
 }
 const free = (gib: number) => ({ total: 100 * GIB, used: (100 - gib) * GIB });
 
-test('a living source is not stopped for a backup that has no room', () => {
+test('a running source is not stopped for a backup that does not fit', () => {
   assert.ok(room(free(12)).ok);
   assert.match(
     room(free(11)).evidence,
@@ -159,24 +159,24 @@ test('a living source is not stopped for a backup that has no room', () => {
   assert.match(room(free(11)).flip ?? '', /backup list dns/);
 });
 
-test('without an earlier backup, what its disk holds counts; what is not known blocks nothing', () => {
+test('without an earlier backup the disk usage counts, and an unknown size does not block', () => {
   assert.ok(room(free(30), []).ok);
   assert.match(room(free(29), []).evidence, /may need 30 GiB \(what its disk holds\)/);
   assert.ok(room({ total: null, used: null }).ok);
-  // Neither a backup that is being written nor one of another vmid says how large the next one will be.
+  // Neither a backup that is being written nor one of another vmid predicts the size of the next one.
   assert.ok(
     room(free(30), [backupOf({ size: 50 * GIB, unfinished: 'x' }), backupOf({ vmid: 102, size: 90 * GIB })])
       .ok,
   );
 });
 
-test('a backup server takes in only what has changed: it blocks when it is full', () => {
+test('a backup server stores only changes, so it blocks only when it is full', () => {
   assert.ok(room({ ...free(1), type: 'pbs' }).ok);
   assert.ok(!room({ ...free(0), type: 'pbs' }).ok);
   assert.ok(!room({ ...free(1), type: 'pbs' }, []).ok);
 });
 
-test('a storage that the source’s node cannot use', () => {
+test('blocks if the source node cannot use the backup storage', () => {
   assert.match(room({ node: 'pve9' }).evidence, /pve1 can't see the backup storage nas/);
   assert.match(room({ active: false }).evidence, /not active on pve1/);
   assert.match(room({ content: ['rootdir'] }).evidence, /takes no backups/);

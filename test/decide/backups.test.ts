@@ -9,7 +9,7 @@ function rules(patch: Partial<BackupRules> = {}): BackupRules {
   return { guest: containerOf(), current: copyOf(), macs: [MAC], now: NOW, ...patch };
 }
 
-test('the newest usable one is chosen, and the older ones say so', () => {
+test('chooses the newest usable backup, and rejects the others as older', () => {
   const { chosen, rejected, tooOld } = chooseBackup(
     [180, 60, 120].map((minutes) => backupOf({ minutes })),
     rules(),
@@ -22,13 +22,13 @@ test('the newest usable one is chosen, and the older ones say so', () => {
   assert.equal(tooOld, null);
 });
 
-test('the clocks go back: a copy’s own backup may be listed an hour before the copy was there', () => {
+test('accepts a copy’s backup that is listed an hour before the copy, as daylight saving time ends', () => {
   const first = backupOf({ ...ofCopy, minutes: 179 });
   const current = { ...copy, operation: lineOf().operation, since: lineOf().at };
   assert.equal(chooseBackup([first], rules({ current })).chosen, first);
 });
 
-test('this machine’s clock was ahead when it made the copy: the copy’s own backup counts all the same', () => {
+test('accepts a copy’s backup although the host’s clock was ahead when it created the copy', () => {
   const line = lineOf({ at: NOW + 4 * HOUR });
   const own = backupOf({ ...ofCopy, minutes: 30, archived: archivedOf({ lineage: line }) });
   const current = { ...moved, operation: line.operation, since: line.at };
@@ -42,9 +42,9 @@ const ofCopy = { vmid: 1_000_101, archived: archivedOf({ lineage: lineOf() }) };
 const rejections: readonly (readonly [string, RegExp, BackupView, Partial<BackupRules>?])[] = [
   ['on another storage', /not on nas/, backupOf({ storage: 'local' })],
   ['still being written', /not finished: it grows/, backupOf({ unfinished: 'it grows' })],
-  ['of the future', /in the future: check the clocks/, backupOf({ minutes: -2 })],
+  ['dated in the future', /in the future: check the clocks/, backupOf({ minutes: -2 })],
   ['failed its verification', /verification failed/, backupOf({ verification: 'failed' })],
-  ['not verified where that is needed', /not verified/, backupOf(), { guest: verified }],
+  ['not verified although that is required', /not verified/, backupOf(), { guest: verified }],
   ['its config was not read', /has not been read/, backupOf({ archived: null })],
   ['its config could not be read', /truncated/, backupOf({ archived: null, problem: 'truncated archive' })],
   [
@@ -59,15 +59,20 @@ const rejections: readonly (readonly [string, RegExp, BackupView, Partial<Backup
   ],
   ['no MAC is known', /no MAC address is known/, backupOf(), { macs: [] }],
   ['older than the RPO', /older than backup.maxAge \(1 d\)/, backupOf({ minutes: 24 * 60 + 1 })],
-  ['another one was named', /another one was named/, backupOf(), { named: { volid: 'x', acceptAgeMs: 0 } }],
   [
-    'a copy’s, without its line',
+    'another backup was named',
+    /another one was named/,
+    backupOf(),
+    { named: { volid: 'x', acceptAgeMs: 0 } },
+  ],
+  [
+    'a copy’s backup without its lineage line',
     /lacks the lineage line of epoch 1/,
     backupOf({ vmid: 1_000_101 }),
     { current: copy },
   ],
   [
-    'of the vmid’s occupant before this copy',
+    'of an earlier guest with the same vmid',
     /before this copy \(epoch 1\) came into being/,
     backupOf({ ...ofCopy, minutes: 121 }),
     { current: copy },
@@ -79,13 +84,13 @@ const rejections: readonly (readonly [string, RegExp, BackupView, Partial<Backup
     { current: at('pve3/2000101@2') },
   ],
   [
-    'of another container’s copy',
+    'of another guest’s copy',
     /it is of web, epoch 1/,
     backupOf({ vmid: 1_000_101, archived: archivedOf({ lineage: lineOf({ container: 'web' }) }) }),
     { current: copy },
   ],
   [
-    'of the copy of that name in a clone of the whole cluster',
+    'of a copy with the same name in a clone of the cluster',
     /it is of a dns in cluster lab/,
     backupOf({ vmid: 1_000_101, archived: archivedOf({ lineage: lineOf({ cluster: 'lab' }) }) }),
     { current: copy },
@@ -106,14 +111,14 @@ for (const [what, why, backup, patch] of rejections)
 const accepted: readonly (readonly [string, BackupView, Partial<BackupRules>?])[] = [
   ['exactly as old as the RPO', backupOf({ minutes: 24 * 60 })],
   ['clocks differ by a minute', backupOf({ minutes: -1 })],
-  ['not verified, where that is not demanded', backupOf()],
+  ['not verified, and verification is not required', backupOf()],
   ['verified', backupOf({ verification: 'ok' }), { guest: verified }],
-  ['MACs in another case', backupOf({ archived: archivedOf({ macs: [MAC.toLowerCase()] }) })],
-  ['a network card that it has no more', backupOf({ archived: archivedOf({ macs: ['AA', MAC] }) })],
-  ['a network card that is new since', backupOf(), { macs: ['AA', MAC] }],
+  ['MAC addresses in another letter case', backupOf({ archived: archivedOf({ macs: [MAC.toLowerCase()] }) })],
+  ['a network card was removed since', backupOf({ archived: archivedOf({ macs: ['AA', MAC] }) })],
+  ['a network card was added since', backupOf(), { macs: ['AA', MAC] }],
   ['a copy’s own', backupOf(ofCopy), { current: copy }],
-  ['named, older, its age accepted', backupOf({ minutes: 1500 }), named(1500, 26)],
-  ['named, its MAC not known', backupOf(), { ...named(60, 1), macs: [] }],
+  ['a named older backup whose age is accepted', backupOf({ minutes: 1500 }), named(1500, 26)],
+  ['a named backup, with no known MAC address', backupOf(), { ...named(60, 1), macs: [] }],
 ];
 for (const [what, backup, patch] of accepted)
   test(`accepted: ${what}`, () => assert.equal(chooseBackup([backup], rules(patch)).chosen, backup));
@@ -122,7 +127,7 @@ function named(minutes: number, hours: number): Partial<BackupRules> {
   return { named: { volid: `nas:backup/ct101-${minutes}min`, acceptAgeMs: hours * HOUR } };
 }
 
-test('a name does not make up for a wrong identity, a failed verification or an age beyond what is accepted', () => {
+test('a named backup is still rejected for a wrong identity, a failed verification or an age beyond the accepted loss', () => {
   for (const wrong of [
     backupOf({ archived: archivedOf({ macs: ['AA'] }) }),
     backupOf({ verification: 'failed' }),
@@ -132,12 +137,12 @@ test('a name does not make up for a wrong identity, a failed verification or an 
   assert.equal(chooseBackup([backupOf({ minutes: 1800 })], rules(named(1800, 29))).chosen, null);
 });
 
-test('backups of other vmids and clusters are not even mentioned', () => {
+test('ignores backups of other vmids and clusters', () => {
   const others = [backupOf({ vmid: 102 }), backupOf({ cluster: 'office' })];
   assert.deepEqual(chooseBackup(others, rules()), { chosen: null, rejected: [], tooOld: null, doubt: null });
 });
 
-test('what a person could accept is the newest that is only too old', () => {
+test('offers the newest backup whose only fault is its age', () => {
   const { chosen, tooOld } = chooseBackup(
     [
       backupOf({ minutes: 3000 }),
@@ -161,7 +166,7 @@ const anyBackup = fc
   })
   .map(({ macs, line: lineage, ...rest }) => backupOf({ ...rest, archived: archivedOf({ macs, lineage }) }));
 
-test('whatever there is: the chosen one is sound, no usable one is newer, and each other has its reason', () => {
+test('for any list, chooses the newest usable backup and gives a reason for each other one', () => {
   fc.assert(
     fc.property(fc.array(anyBackup, { maxLength: 12 }), (backups) => {
       const { chosen, rejected } = chooseBackup(backups, rules());
@@ -183,7 +188,7 @@ test('whatever there is: the chosen one is sound, no usable one is newer, and ea
   );
 });
 
-test('a copy’s own backup of the second in which it came into being: archives know no fractions of it', () => {
+test('accepts a backup from the second in which the copy was created, because archives have whole seconds', () => {
   const since = Math.floor(NOW / 1000) * 1000 - HOUR + 999;
   const first = { ...backupOf(ofCopy), at: since - 999 };
   assert.equal(chooseBackup([first], rules({ current: { ...copy, since } })).chosen, first);
@@ -193,18 +198,18 @@ const origin = backupOf({ minutes: 130 });
 const moved = { ...copy, source: origin.volid };
 const ownBroken = backupOf({ ...ofCopy, minutes: 30, damaged: 'premature end' });
 
-test('a copy without a usable backup of its own is restored from the one that it was made of', () => {
+test('a copy without a usable backup is restored from its source backup', () => {
   const { chosen, isEarlier } = chooseBackup([ownBroken, origin], rules({ current: moved }));
   assert.deepEqual([chosen, isEarlier], [origin, true]);
 });
 
-test('the same of a copy that has kept the vmid', () => {
+test('a copy that kept the vmid also falls back to its source backup', () => {
   const kept = { ...moved, vmid: 101 };
   const { chosen, isEarlier, rejected } = chooseBackup([origin], rules({ current: kept }));
   assert.deepEqual([chosen, isEarlier, rejected], [origin, true, []]);
 });
 
-test('its own backup counts as soon as there is one, also one that a person has to accept', () => {
+test('a copy’s own backup takes precedence, even if an operator has to accept its age', () => {
   const own = backupOf({ ...ofCopy, minutes: 30 });
   assert.equal(chooseBackup([own, origin], rules({ current: moved })).chosen, own);
   const short = containerOf({ backup: { maxAgeMs: 10 * MINUTE } });
@@ -212,11 +217,11 @@ test('its own backup counts as soon as there is one, also one that a person has 
   assert.deepEqual([chosen, tooOld], [null, own]);
 });
 
-test('whoever deletes something needs a backup of the copy’s own', () => {
+test('a deletion requires a backup of the copy itself', () => {
   assert.equal(chooseBackup([origin], rules({ current: moved, ownOnly: true })).chosen, null);
 });
 
-test('an older backup of an earlier copy is a person’s decision, and can be named', () => {
+test('an older backup of an earlier copy is used only if an operator names it', () => {
   const older = backupOf({ minutes: 240 });
   const damaged = { ...origin, damaged: 'premature end' };
   const without = chooseBackup([older, damaged], rules({ current: moved }));
@@ -225,7 +230,7 @@ test('an older backup of an earlier copy is a person’s decision, and can be na
   assert.equal(chooseBackup([older, damaged], rules({ current: moved, named: wish })).chosen, older);
 });
 
-test('a backup of another container never stands in for an earlier copy’s', () => {
+test('a backup of another guest never counts as that of an earlier copy', () => {
   const foreign = backupOf({ minutes: 130, archived: archivedOf({ macs: ['AA'] }) });
   const { chosen, rejected } = chooseBackup(
     [foreign],

@@ -23,7 +23,7 @@ const mains = said({ reason: 'on mains (OL)' });
 const lost = said({ said: 'other', reason: 'not heard by its NUT server (ERR DATA-STALE)' });
 const silent = said({ ok: false, answered: false, reason: 'no answer within 3 s' });
 
-/** Returns the canary's state after each of these looks, a minute apart. */
+/** Returns the canary's state after each of these polls, a minute apart. */
 function looks(...results: readonly ProbeResult[]): string {
   let kept: OnBatteryTimes | undefined;
   return results
@@ -36,13 +36,13 @@ function looks(...results: readonly ProbeResult[]): string {
     .join('');
 }
 
-test('a UPS that its server loses while it is on battery is still on battery, until it says something else', () => {
+test('a UPS that its server loses while on battery counts as on battery until it reports otherwise', () => {
   assert.equal(looks(mains, battery, lost, lost, mains, lost), '-bbb--');
   assert.equal(looks(lost, mains, lost), '---');
   assert.equal(looks(battery, silent, lost, battery), 'b-bb');
 });
 
-test('no battery lasts for ever', () => {
+test('the last report of running on battery expires', () => {
   assert.match(looks(battery, ...Array<ProbeResult>(70).fill(lost)), /^b{60}-{11}$/);
   const [found] = withLastUpsState([lost], { [UPS]: NOW - 3 * MINUTE }, NOW);
   assert.equal(

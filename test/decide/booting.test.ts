@@ -1,11 +1,11 @@
-/** Tests that nodes and services get time to come up after a power cut: meanwhile nothing is powered off, restarted or moved. */
+/** Tests that nodes and services get time to come up after a power cut, without a fence, restart or failover. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MINUTE, NOW } from './parts.ts';
 import { dueWorld, failedGates, world, type World } from './world.ts';
 
 /**
- * All other nodes have been up for this many minutes, and pve1 was last seen that long ago. By default its plug says that it
+ * All other nodes have been up for this many minutes, and pve1 was last seen that long ago. By default its plug reports that it
  * has power.
  */
 function back(
@@ -22,48 +22,52 @@ function back(
 }
 
 const nodes: readonly (readonly [string, 'wait' | 'failover', World])[] = [
-  ['the others have booted, and it was never seen since', 'wait', back([3, 3], 20)],
+  ['the others have booted, and it has not been seen since', 'wait', back([3, 3], 20)],
   [
-    'one of the others has power of its own: there was no quorum until the second came',
+    'one of the others has separate power, but had no quorum until the second booted',
     'wait',
     back([9_999, 3], 20),
   ],
   ['the state was lost with the power', 'wait', back([3, 3], null)],
   ['the state is new, and its plug reads off', 'failover', back([3, 3], null, 'off')],
-  ['it was never seen since they have booted, and its plug reads off', 'failover', back([3, 3], 20, 'off')],
+  [
+    'it has not been seen since the others booted, and its plug reads off',
+    'failover',
+    back([3, 3], 20, 'off'),
+  ],
   ['one of its two supplies has power', 'wait', back([3, 3], null, 'off').reads('pve1', 'on', 'redfish')],
   [
-    'its watchdog has reset it, which makes it boot',
+    'its watchdog has reset it, so it is booting',
     'wait',
     back([3, 3], null, 'unknown').reads('pve1', 'off', 'ha-watchdog'),
   ],
   [
-    'of two nodes the other one has booted',
+    'the other one of two nodes has booted',
     'wait',
     back([3], 20).but((w) => (w.view.nodes = w.view.nodes.filter(({ name }) => name !== 'pve3'))),
   ],
   [
-    'the others do not say when they have booted',
+    'the boot time of the others is unknown',
     'failover',
     back([3, 3], 20).but((w) => w.view.nodes.forEach((node) => (node.uptimeSeconds = null))),
   ],
   ['the others have been up for rebootGrace', 'failover', back([15, 15], 20)],
-  ['it has died since the others have booted', 'failover', back([10, 10], 4)],
-  ['the others were up all the while', 'failover', back([9_999, 9_999], 4)],
-  ['it had been dead when one of the others booted', 'failover', back([9_999, 16], 20)],
+  ['it failed after the others had booted', 'failover', back([10, 10], 4)],
+  ['the others were up the whole time', 'failover', back([9_999, 9_999], 4)],
+  ['it had already failed when one of the others booted', 'failover', back([9_999, 16], 20)],
 ];
 for (const [what, kind, w] of nodes)
-  test(`a silent node: ${what}: ${kind}`, () => {
+  test(`an unresponsive node: ${what}: ${kind}`, () => {
     const decision = w.decides();
     assert.equal(decision.kind, kind, decision.why);
     assert.deepEqual(failedGates(decision), kind === 'wait' ? ['boot'] : []);
   });
 
-test('a person who asks for the failover does not wait', () => {
+test('a manual failover does not wait for the node to boot', () => {
   assert.equal(back([3, 3], 20).decides('dns', { mode: 'by-hand' }).kind, 'failover');
 });
 
-/** The container's node has been up for this many minutes, and its service has not answered in three runs. */
+/** The guest's node has been up for this many minutes, and its service has failed in three runs. */
 function up(minutes: number, lastHealthyAgo: number): World {
   const w = world()
     .answers('dns', 'silent')
@@ -84,7 +88,7 @@ const startall =
     w.view.powerTasks = [{ node, type, vmid: null, user: 'root@pam', startedAt, endedAt, ok: true }];
   };
 
-/** The container is stopped, and no task shows that its node has begun to start anything. */
+/** The guest is stopped, and no task shows that its node has begun to start guests. */
 const untouched =
   (onboot = true) =>
   (w: World) => {
@@ -94,24 +98,24 @@ const untouched =
   };
 
 const services: readonly (readonly [string, 'wait' | 'restart' | 'start', World])[] = [
-  ['it runs, and has not answered since the boot', 'wait', up(5, 20)],
-  ['it has answered since the boot', 'restart', up(5, 4)],
+  ['the guest runs, and has not responded since the boot', 'wait', up(5, 20)],
+  ['the guest has responded since the boot', 'restart', up(5, 4)],
   ['the boot was long ago', 'restart', up(15, 20)],
-  ['its node is still starting its containers', 'wait', up(5, 20).but(startall(null))],
-  ['its node has started them all, but this one', 'start', up(5, 20).but(startall(NOW - MINUTE))],
-  ['its node may wait for five minutes before it starts anything', 'wait', up(4, 20).but(untouched())],
-  ['it has waited for longer than it can be told to', 'start', up(6, 20).but(untouched())],
-  ['its node will not start it', 'start', up(4, 20).but(untouched(false))],
-  ['another node is still starting its own', 'start', up(6, 20).but(startall(null, NOW - MINUTE, 'pve2'))],
-  ['its node is at something else', 'start', up(6, 20).but(startall(null, NOW - MINUTE, 'pve1', 'stopall'))],
+  ['the node is still starting its guests', 'wait', up(5, 20).but(startall(null))],
+  ['the node has started all guests but this one', 'start', up(5, 20).but(startall(NOW - MINUTE))],
+  ['the node may delay its autostart by up to five minutes', 'wait', up(4, 20).but(untouched())],
+  ['the longest possible autostart delay is over', 'start', up(6, 20).but(untouched())],
+  ['the node will not start the guest', 'start', up(4, 20).but(untouched(false))],
+  ['another node is still starting its guests', 'start', up(6, 20).but(startall(null, NOW - MINUTE, 'pve2'))],
   [
-    'its node died in the middle of an earlier start of all',
+    'the node is running another task',
     'start',
-    up(6, 20).but(startall(null, NOW - 30 * MINUTE)),
+    up(6, 20).but(startall(null, NOW - MINUTE, 'pve1', 'stopall')),
   ],
+  ['the node failed during an earlier startall', 'start', up(6, 20).but(startall(null, NOW - 30 * MINUTE))],
 ];
 for (const [what, kind, w] of services)
-  test(`a living node: ${what}: ${kind}`, () => {
+  test(`an online node: ${what}: ${kind}`, () => {
     const decision = w.decides();
     assert.equal(decision.kind, kind, decision.why);
   });

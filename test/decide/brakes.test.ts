@@ -18,48 +18,48 @@ const brake = (patch: Partial<Suspension> = {}): Suspension => ({
 const paused = (w: World): World => w.but(() => (w.state.paused = brake()));
 const inMaintenance = (w: World, key: string): World => w.but(() => (w.state.maintenance[key] = brake()));
 
-test('a pause blocks what would have been done, and says whose it is', () => {
+test('a pause blocks the action, and names who set it', () => {
   const decision = paused(dueWorld()).decides();
   assert.equal(decision.kind, 'blocked');
   assert.deepEqual(failedGates(decision), ['pause']);
   assert.match(decision.why, /paused by anna 1 min ago \(11:59\), for another 1 h, until 13:00 \(new disk\)/);
 });
 
-test('what a person asks for by name is refused while it is paused, unless they say that they know', () => {
+test('a pause refuses a manual request unless the operator overrides it', () => {
   assert.equal(paused(dueWorld()).decides('dns', { mode: 'by-hand' }).kind, 'blocked');
   const knowing = { mode: 'by-hand', despitePause: true } as const;
   assert.equal(paused(dueWorld()).decides('dns', knowing).kind, 'failover');
 });
 
-test('a pause that is over holds until a counting run takes it away', () => {
+test('an expired pause applies until a counting run removes it', () => {
   const w = dueWorld().but((x) => (x.state.paused = brake({ until: NOW - 1 })));
   assert.equal(w.decides().kind, 'blocked');
   endExpiredSuspensions(w.state, w);
   assert.equal(w.state.paused, null);
-  assert.equal(w.state.containers['dns']?.failures, 0, 'its counts begin anew');
+  assert.equal(w.state.containers['dns']?.failures, 0, 'the counts start again');
   assert.equal(w.decides().kind, 'wait');
 });
 
 for (const key of ['dns', 'home/pve1'])
-  test(`in maintenance (${key}) it is left alone, and a planned move is done`, () => {
+  test(`maintenance (${key}) prevents automatic actions, but not a planned move`, () => {
     const decision = inMaintenance(dueWorld(), key).decides();
     assert.equal(decision.kind, 'wait');
     assert.deepEqual(failedGates(decision), ['maintenance']);
     assert.equal(inMaintenance(world(), key).decides('dns', { mode: 'planned' }).kind, 'failover');
   });
 
-test('Proxmox VE’s own maintenance of a node counts as ours', () => {
+test('the maintenance mode of Proxmox VE counts as node maintenance', () => {
   const w = dueWorld().but((x) => (x.node('pve1').maintenance = true));
   assert.match(w.decides().why, /Proxmox VE has node pve1 in maintenance mode: left alone/);
 });
 
-test('a node in maintenance takes no copy', () => {
+test('a node in maintenance is not a target', () => {
   const decision = inMaintenance(dueWorld(), 'home/pve2').decides();
   assert.equal(decision.action?.target.node, 'pve3');
   assert.match(decision.rejected.map((r) => r.why).join(), /node pve2 is in maintenance by anna/);
 });
 
-test('a node in maintenance is powered off for nobody', () => {
+test('a node in maintenance is never fenced', () => {
   const w = world().dies('pve1').plug('pve1').failed();
   assert.deepEqual(w.decides('dns', { mode: 'by-hand' }).action?.fence, ['home/pve1']);
   const decision = inMaintenance(w, 'home/pve1').decides('dns', { mode: 'by-hand' });
@@ -69,7 +69,7 @@ test('a node in maintenance is powered off for nobody', () => {
   assert.equal(fenceMaintenanceGate(w, ['home/pve2']), null);
 });
 
-test('what is in maintenance says nothing of the runner’s network', () => {
+test('guests in maintenance are no evidence about the ProxWarden host’s network', () => {
   const w = world().has({ name: 'web', vmid: 102 }, 'pve2').has({ name: 'db', vmid: 103 }, 'pve3');
   w.answers('dns', 'refused').answers('web', 'refused');
   assert.equal(w.decides('dns').verdict.kind, 'inconclusive');
@@ -77,7 +77,7 @@ test('what is in maintenance says nothing of the runner’s network', () => {
   assert.equal(w.decides('dns').verdict.kind, 'unhealthy');
 });
 
-test('brakes end by themselves, and those of what is gone are cleared', () => {
+test('pauses and maintenance expire, and are cleared for removed guests and nodes', () => {
   const w = world();
   w.state.maintenance = {
     dns: brake({ until: NOW }),
@@ -96,19 +96,19 @@ test('brakes end by themselves, and those of what is gone are cleared', () => {
   ]);
 });
 
-test('while a cluster can’t be seen, the maintenance of its nodes is not taken for stale', () => {
+test('keeps the maintenance of nodes while their cluster is unreachable', () => {
   const w = world().but((x) => Object.assign(x.view, { via: null, nodes: [] }));
   w.state.maintenance = { 'home/pve1': brake() };
   assert.deepEqual(endExpiredSuspensions(w.state, w), []);
 });
 
-test('the end of a pause begins all counts anew', () => {
+test('the end of a pause resets all counts', () => {
   const w = paused(dueWorld());
   endPause(w.state);
   assert.deepEqual([w.state.paused, w.state.containers['dns']?.failures], [null, 0]);
 });
 
-test('said twice, a brake holds for the longer time', () => {
+test('a pause or maintenance that is set twice lasts for the longer time', () => {
   const first = brake();
   assert.deepEqual(mergeSuspensions(null, first), first);
   assert.deepEqual(mergeSuspensions(first, first), first);
@@ -119,7 +119,7 @@ test('said twice, a brake holds for the longer time', () => {
   assert.deepEqual([second.since, second.by, second.reason], [first.since, 'anna', 'new disk']);
 });
 
-test('nodes are known from the inventory and from what was seen; others are refused', () => {
+test('accepts node names from the inventory and the state, and refuses others', () => {
   const w = world();
   w.state.lastSeenOnline = { 'home/pve1': NOW };
   assert.equal(resolveNodeKey(w.inventory, w.state, 'pve1'), 'home/pve1');
@@ -166,5 +166,5 @@ const safe: readonly (readonly [boolean, Operation['kind'], 'automatic' | 'by-ha
   [true, 'backup', 'by-hand', []],
 ];
 for (const [past, kind, mode, steps] of safe)
-  test(`${kind} ${mode} at ${steps.at(-1) ?? 'its beginning'} ${past ? 'goes on' : 'ends'} when a brake is put on`, () =>
+  test(`a pause or maintenance ${past ? ’does not stop’ : ’stops’} ${kind} ${mode} at ${steps.at(-1) ?? ’its beginning’}`, () =>
     assert.equal(isPastSafeRollback(op(kind, mode, steps)), past));

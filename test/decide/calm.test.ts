@@ -22,7 +22,7 @@ function seen(w: World, running: readonly Operation[] = []): BackgroundWorkInput
   return { state: w.state, observation: w.observation, decisions: w.decisions(), running };
 }
 
-test('one container that stays down holds up no other', () => {
+test('a guest that stays down does not delay background work', () => {
   const forgotten = two()
     .entry('dns', { failover: { auto: false } })
     .answers('dns', 'refused')
@@ -33,7 +33,7 @@ test('one container that stays down holds up no other', () => {
   assert.equal(isHealthyAndIdle(seen(forgotten), 'web'), true);
 });
 
-test('nor does one in maintenance, or one that can’t be judged', () => {
+test('a guest in maintenance or of inconclusive health does not delay background work', () => {
   const held = two().answers('dns', 'refused').failed();
   held.state.maintenance['dns'] = BRAKE;
   const unsure = two().answers('dns', 'unasked');
@@ -43,7 +43,7 @@ test('nor does one in maintenance, or one that can’t be judged', () => {
   }
 });
 
-test('a failover that is about to begin needs the room and the time', () => {
+test('background work waits for an imminent failover', () => {
   const counting = two().answers('dns', 'refused').failed('dns', 1);
   assert.match(whyBackgroundWorkWaits(seen(counting)) ?? '', /^dns may be failed over soon: /);
   const due = two().dies('pve1').plug('pve1').reads('pve1', 'off').failed();
@@ -51,7 +51,7 @@ test('a failover that is about to begin needs the room and the time', () => {
   assert.match(whyBackgroundWorkWaits(seen(due)) ?? '', /^dns may be failed over soon: /);
 });
 
-test('so does whatever is under way, and a person who has paused everything', () => {
+test('background work waits for a running operation, and during a pause', () => {
   const running: Operation = { ...operation({ container: 'pve1' }), kind: 'rehearsal', status: 'running' };
   const left: Operation = { ...running, data: { ...running.data, left: true } };
   assert.equal(
@@ -64,7 +64,7 @@ test('so does whatever is under way, and a person who has paused everything', ()
   assert.equal(whyBackgroundWorkWaits(seen(paused)), 'ProxWarden is paused');
 });
 
-test('nothing is restored on a node that is silent or in maintenance, nor without quorum', () => {
+test('nothing is restored on a node that is unresponsive, in maintenance or without quorum', () => {
   const on = (w: World, node: string): string | null =>
     whyNodeCannotRestore(seen(w), { cluster: 'home', node });
   const dead = two().dies('pve3');

@@ -8,7 +8,7 @@ import type { Inventory } from '../../lib/model/inventory/inventory.ts';
 import { HOUR, identityOf, NOW, probeOf } from './parts.ts';
 import { world, type World } from './world.ts';
 
-/** Canaries at these addresses; those with a `!` are silent. */
+/** Canaries at these addresses; those with a `!` do not respond. */
 function canaries(w: World, ...hosts: readonly string[]): Inventory {
   const specs = hosts.map((written) => {
     const host = written.replace('!', '');
@@ -24,11 +24,11 @@ function canaries(w: World, ...hosts: readonly string[]): Inventory {
 }
 
 for (const [what, hosts, isLost] of [
-  ['the line to the internet is down, and the gateway answers', ['10.0.0.1', '1.1.1.1!', '9.9.9.9!'], false],
-  ['nothing in the house answers', ['10.0.0.1!', '1.1.1.1!', '9.9.9.9!'], true],
-  ['those in the house count as ever', ['10.0.0.1', '10.0.0.2!', '10.0.0.3!', '1.1.1.1!'], true],
-  ['the internet answers, and the house does not', ['10.0.0.1!', '10.0.0.2!', '1.1.1.1'], true],
-  ['half of the house answers', ['10.0.0.1', '10.0.0.2!', '2606:4700::1111!'], false],
+  ['the internet is down, and the gateway responds', ['10.0.0.1', '1.1.1.1!', '9.9.9.9!'], false],
+  ['no local canary responds', ['10.0.0.1!', '1.1.1.1!', '9.9.9.9!'], true],
+  ['most local canaries are down', ['10.0.0.1', '10.0.0.2!', '10.0.0.3!', '1.1.1.1!'], true],
+  ['the internet responds, but the local canaries do not', ['10.0.0.1!', '10.0.0.2!', '1.1.1.1'], true],
+  ['half of the local canaries respond', ['10.0.0.1', '10.0.0.2!', '2606:4700::1111!'], false],
 ] as const)
   test(`canaries: ${what}`, () => {
     const w = world();
@@ -36,7 +36,7 @@ for (const [what, hosts, isLost] of [
     assert.equal(canaryShortfall(inventory, w.observation, 'home') !== null, isLost);
   });
 
-test('a container that is asked through the internet is not blamed for the line', () => {
+test('a guest that is checked over the internet is not blamed for an internet outage', () => {
   const w = world().answers('dns', 'silent');
   const spec = {
     kind: 'tcp',
@@ -52,43 +52,43 @@ test('a container that is asked through the internet is not blamed for the line'
   assert.equal(found?.verdict.kind, 'inconclusive');
 });
 
-test('a guest is no canary while it is down', () => {
+test('a guest does not count as a canary while it is down', () => {
   const w = world().has({ name: 'nas', vmid: 102 }, 'pve1').has({ name: 'web', vmid: 103 }, 'pve2');
   w.record('nas', { identity: { ...identityOf(), vmid: 102, ips: ['10.0.0.102'] } });
   w.record('web', { identity: { ...identityOf(), vmid: 103, ips: ['10.0.0.103'] } });
   const inventory = canaries(w, '10.0.0.1', '10.0.0.102!', '10.0.0.103!');
   const isLost = (): boolean =>
     canaryShortfall(inventory, w.observation, 'home', { state: w.state }) !== null;
-  assert.equal(isLost(), true, 'both are said to run, so it may be the network');
+  assert.equal(isLost(), true, 'both are reported running, so the network may be at fault');
   w.dies('pve1');
   assert.equal(isLost(), false);
   w.view.quorate = false;
-  assert.equal(isLost(), true, 'nobody with quorum says that it is down');
+  assert.equal(isLost(), true, 'no quorate node reports that it is down');
   w.view.leftAlone = { node: 'pve2', other: 'pve1', bootedAt: NOW - HOUR };
-  assert.equal(isLost(), false, 'of two nodes the one that is left says so');
+  assert.equal(isLost(), false, 'the remaining one of two nodes reports it down');
 });
 
-/** The state with the result of a look an hour ago. */
+/** The state with the result of a poll an hour ago. */
 const vouching = (vouches: boolean) => ({
   containers: {},
   outside: { home: { at: NOW - HOUR, macs: [], vouches } },
 });
 
 for (const [what, change, state, isLost] of [
-  ['vouches, seen from outside of it', () => undefined, vouching(true), false],
-  ['does not, of two votes or seen from inside', () => undefined, vouching(false), true],
-  ['does not when nobody has looked', () => undefined, { containers: {} }, true],
-  ['does not without quorum', (w: World) => (w.view.quorate = false), vouching(true), true],
-  ['does not when it is not seen', (w: World) => (w.view.via = null), vouching(true), true],
+  ['proves the network works if the host is outside it', () => undefined, vouching(true), false],
+  ['proves nothing with two votes, or if the host is inside it', () => undefined, vouching(false), true],
+  ['proves nothing before the host’s position is known', () => undefined, { containers: {} }, true],
+  ['proves nothing without quorum', (w: World) => (w.view.quorate = false), vouching(true), true],
+  ['proves nothing if it is unreachable', (w: World) => (w.view.via = null), vouching(true), true],
 ] as const)
-  test(`all canaries are on the internet, and the line is down: the cluster ${what}`, () => {
+  test(`all canaries are on the internet, which is down: the cluster ${what}`, () => {
     const w = world();
     const inventory = canaries(w, '1.1.1.1!', '9.9.9.9!');
     change(w);
     assert.equal(canaryShortfall(inventory, w.observation, 'home', { state }) !== null, isLost);
   });
 
-test('a name that led to the internet lies there still when no name server answers', () => {
+test('a name that resolved to a public address stays public while DNS is down', () => {
   const w = world();
   const inventory = canaries(w, '10.0.0.1', 'one.one!', 'nine.nine!');
   const found = {
@@ -104,7 +104,7 @@ test('a name that led to the internet lies there still when no name server answe
   assert.deepEqual([isLost(), isLost({ namesOutside: names })], [true, false]);
 });
 
-test('public addresses', () => {
+test('recognizes public addresses', () => {
   const all = [
     '1.1.1.1',
     '172.15.0.1',

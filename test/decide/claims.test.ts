@@ -14,7 +14,7 @@ import { dueWorld, failedGates, world, type World } from './world.ts';
 
 const OTHER_MAC = 'BC:24:11:66:66:66';
 
-/** A stranger's container whose notes say that it is a later copy of dns. */
+/** An unrelated guest whose notes claim that it is a later copy of dns. */
 function forged(w: World, vmid = 666, macs: string[] = [OTHER_MAC]): World {
   w.runs('pve3', vmid, { tags: [PROXWARDEN_TAG] }, { tags: [PROXWARDEN_TAG], macs });
   w.view.lineages.push({ node: 'pve3', vmid, line: lineOf({ node: 'pve3', vmid, epoch: 5 }) });
@@ -34,16 +34,16 @@ function seen(w: World) {
   };
 }
 
-test('a forged lineage line supersedes nobody: the original stays current, and it is said', () => {
+test('a forged lineage line is reported, and the original stays current', () => {
   const original = { current: 'pve1/101@0', superseded: [], doubted: 1 };
   assert.deepEqual(seen(forged(world())), original);
-  // On a vmid of the list it makes no difference: the interfaces are a stranger's.
+  // A vmid from the list makes no difference, because the interfaces belong to another guest.
   assert.deepEqual(seen(forged(world(), 5_000_101)), original);
   // If nothing is known of its interfaces, or it has none, its vmid has to be in the list.
   assert.deepEqual(seen(forged(world(), 666, [])), original);
 });
 
-test('a forged lineage line holds up a failover until a person has looked at it, and starts none', () => {
+test('a forged lineage line blocks a failover until an operator has checked it, and never triggers one', () => {
   const decision = forged(dueWorld()).decides();
   assert.equal(decision.kind, 'blocked');
   assert.deepEqual(failedGates(decision), ['lineage']);
@@ -53,7 +53,7 @@ test('a forged lineage line holds up a failover until a person has looked at it,
   );
 });
 
-test('a line is believed by the MAC addresses of the inventory, the state or the original, and by the vmid alone', () => {
+test('a lineage line is trusted by the MAC addresses of the inventory, state or original, or by the vmid alone', () => {
   const believed = (w: World): number =>
     lineageClaims(w.container(), w.observation, w.state.containers['dns']).believed.length;
   assert.equal(believed(forged(world(), 666, [MAC])), 1, 'of the original');
@@ -74,9 +74,9 @@ test('a line is believed by the MAC addresses of the inventory, the state or the
   assert.equal(believed(remembered), 1, 'the state knows it');
 });
 
-test('of a container that has left the inventory, nothing but the lines can be known: they are believed', () => {
+test('trusts the lineage lines of a guest that was removed from the inventory', () => {
   const w = world().copy({ cluster: 'home' });
-  // A stranger has the original's vmid in the cluster where the newest copy is.
+  // An unrelated guest has the original's vmid in the cluster of the newest copy.
   w.view.details = [detailOf('pve1', 101, { macs: [OTHER_MAC] }), detailOf('pve2', 1_000_101)];
   w.view.guests = [guestOf('pve1', 101), guestOf('pve2', 1_000_101, { tags: [PROXWARDEN_TAG] })];
   w.state.containers = {};

@@ -26,7 +26,7 @@ interface Change {
   readonly world?: (w: World) => unknown;
 }
 
-/** dns was failed over eight days ago, its original is stopped on its living node, and the copy was backed up an hour ago. */
+/** dns was failed over eight days ago, its original is stopped on an online node, and the copy was backed up an hour ago. */
 function plan(change: Change = {}) {
   const w = world()
     .copy()
@@ -69,24 +69,24 @@ function archivedOf() {
   return { ...archived, lineage: COPY };
 }
 
-test('the original goes when the copy has lived for seven days, answers and is backed up', () => {
+test('deletes the original once the copy is seven days old, healthy and backed up', () => {
   assert.deepEqual(plan(), { goes: ['pve1/101@0'], fails: [], stays: [null] });
 });
 
-test('an original goes, too, when the copy that took over from it has been deleted: its own notes say so', () => {
+test('deletes an original whose successor is gone if its own notes mark it as superseded', () => {
   const later = (w: World) => void (w.view.lineages[0]!.line.supersedes = 'pve3/101@0');
   assert.match(String(plan({ world: later }).stays), /no copy's line says/);
   const description = 'ProxWarden: superseded by pve3/101@0';
   assert.deepEqual(plan({ world: later, old: { description } }).stays, [null]);
 });
 
-test('a stand-alone node needs nobody who calls it online', () => {
+test('a stand-alone node does not have to be reported online by another node', () => {
   const alone = (w: World) =>
     Object.assign(w.view, { standalone: true }).nodes.forEach((n) => (n.online = false));
   assert.deepEqual(plan({ world: alone }).stays, [null]);
 });
 
-test('a container that has never been moved has nothing to clean up', () => {
+test('a guest that was never moved has nothing to clean up', () => {
   const never = (w: World): void => {
     w.view.lineages = [];
     w.view.guests = w.view.guests.filter((g) => g.vmid === 101);
@@ -103,15 +103,15 @@ const gates: readonly (readonly [string, string, Change])[] = [
     'backup',
     { world: (w) => void (w.observation.backups = [backupOf({ vmid: 101 })]) },
   ],
-  ['the copy does not answer', 'service', { verdict: 'unhealthy' }],
-  ['it can’t be said whether it answers', 'service', { verdict: 'inconclusive' }],
+  ['the copy is unhealthy', 'service', { verdict: 'unhealthy' }],
+  ['the copy’s health is inconclusive', 'service', { verdict: 'inconclusive' }],
   [
     'the copy can’t be read',
     'service',
     { world: (w) => void (w.view.details = w.view.details.filter((d) => d.vmid === 101)) },
   ],
   [
-    'a copy that nobody has started',
+    'the copy was never started',
     'lineage',
     { world: (w) => void w.copy({ epoch: 2, node: 'pve3', phase: 'restored' }, 'stopped', false) },
   ],
@@ -122,7 +122,7 @@ const gates: readonly (readonly [string, string, Change])[] = [
   ],
 ];
 for (const [what, gate, change] of gates)
-  test(`nothing goes: ${what}`, () => {
+  test(`deletes nothing: ${what}`, () => {
     const { goes, fails } = plan(change);
     assert.deepEqual(
       { goes, has: fails.some((failed) => failed === gate) },
@@ -138,9 +138,13 @@ const hindrances: readonly (readonly [string, RegExp, Change])[] = [
   ['it is locked', /locked \(backup\)/, { old: { lock: 'backup' } }],
   ['it is protected', /protected/, { old: { protection: true } }],
   ['it is a template', /template/, { old: { template: true } }],
-  ['it is guarded', /HA entry ct:101/, { world: (w) => void w.guard('pve1', 101) }],
-  ['its node is silent', /pve1 does not answer/, { world: (w) => void w.dies('pve1') }],
-  ['its node’s API is silent', /pve1 does not answer/, { world: (w) => (w.node('pve1').apiAnswers = false) }],
+  ['it has an autostart block', /HA entry ct:101/, { world: (w) => void w.guard('pve1', 101) }],
+  ['its node does not respond', /pve1 does not answer/, { world: (w) => void w.dies('pve1') }],
+  [
+    'its node’s API does not respond',
+    /pve1 does not answer/,
+    { world: (w) => (w.node('pve1').apiAnswers = false) },
+  ],
   [
     'its node is cut off from the others',
     /pve1 does not answer/,
@@ -155,7 +159,7 @@ const hindrances: readonly (readonly [string, RegExp, Change])[] = [
     { world: (w) => void (w.view.lineages[0]!.line.supersedes = 'pve3/101@0') },
   ],
   [
-    'only a clone’s notes name it, which have come with its backup',
+    'only a clone names it, in notes inherited from a backup',
     /no copy's line says/,
     {
       world: (w) => {
@@ -170,7 +174,7 @@ const hindrances: readonly (readonly [string, RegExp, Change])[] = [
     { world: (w) => w.copy({ vmid: 2_000_101, node: 'pve3' }, 'stopped', false) },
   ],
   [
-    'it is a copy whose notes somebody has changed',
+    'it is a copy whose notes were edited',
     /its notes lack the line/,
     {
       copy: { status: 'stopped', onboot: false },
@@ -185,7 +189,7 @@ const hindrances: readonly (readonly [string, RegExp, Change])[] = [
   ['the copy uses its disk on LVM', /uses its disk/, { copy: mounts('local-lvm:vm-101-disk-1') }],
 ];
 for (const [what, why, change] of hindrances)
-  test(`it stays: ${what}`, () => {
+  test(`keeps an old copy: ${what}`, () => {
     const { goes, stays } = plan(change);
     assert.deepEqual(goes, []);
     assert.match(stays[0] ?? '', why);

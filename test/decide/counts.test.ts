@@ -27,52 +27,56 @@ const rows: readonly (readonly [string, readonly (readonly [VerdictKind, number]
   [
     ['the first failure counts at once', unhealthy(1), { failures: 1, down: false }],
     ['consecutive failures add up to the threshold', unhealthy(3), { failures: 3, down: true }],
-    ['below the threshold it is not down', unhealthy(2), { failures: 2, down: false }],
+    ['a guest is not down below the threshold', unhealthy(2), { failures: 2, down: false }],
     [
-      'a success in between starts anew',
+      'a success in between resets the count',
       [...unhealthy(2), ['healthy', 60], ['unhealthy', 60]],
       { failures: 1 },
     ],
-    ['a run within half an interval moves nothing', [...unhealthy(1), ['unhealthy', 29]], { failures: 1 }],
+    ['a run within half an interval does not count', [...unhealthy(1), ['unhealthy', 29]], { failures: 1 }],
     ['a run after half an interval counts', [...unhealthy(1), ['unhealthy', 30]], { failures: 2 }],
     [
-      'many quick runs are no more than the slow ones',
+      'frequent runs count no faster than regular ones',
       [...unhealthy(1), ...unhealthy(9, 3)],
       { failures: 1 },
     ],
-    ['a gap of three intervals still is consecutive', [...unhealthy(2), ['unhealthy', 180]], { failures: 3 }],
-    ['a longer gap starts anew', [...unhealthy(2), ['unhealthy', 181]], { failures: 1 }],
-    ['a clock set back starts anew', [...unhealthy(2), ['unhealthy', -3600]], { failures: 1 }],
     [
-      'another runner whose clock is a little behind moves nothing',
+      'failures three intervals apart are still consecutive',
+      [...unhealthy(2), ['unhealthy', 180]],
+      { failures: 3 },
+    ],
+    ['a longer gap resets the count', [...unhealthy(2), ['unhealthy', 181]], { failures: 1 }],
+    ['setting the clock back resets the count', [...unhealthy(2), ['unhealthy', -3600]], { failures: 1 }],
+    [
+      'a run on another host whose clock is slightly behind does not count',
       [...unhealthy(2), ['unhealthy', -2]],
       { failures: 2 },
     ],
-    ['a clock set forward starts anew', [...unhealthy(2), ['unhealthy', 3600]], { failures: 1 }],
-    ['an inconclusive run moves nothing', [...unhealthy(2), ['inconclusive', 60]], { failures: 2 }],
+    ['setting the clock forward resets the count', [...unhealthy(2), ['unhealthy', 3600]], { failures: 1 }],
     [
-      'after inconclusive runs it goes on, within three intervals',
+      'an inconclusive run does not change the count',
+      [...unhealthy(2), ['inconclusive', 60]],
+      { failures: 2 },
+    ],
+    [
+      'counting continues after inconclusive runs within three intervals',
       [...unhealthy(2), ['inconclusive', 60], ['inconclusive', 60], ['unhealthy', 60]],
       { failures: 3 },
     ],
     [
-      'after inconclusive runs for longer it starts anew',
+      'a longer series of inconclusive runs resets the count',
       [...unhealthy(2), ['inconclusive', 100], ['inconclusive', 100], ['unhealthy', 60]],
       { failures: 1 },
     ],
-    ['a stop by hand moves nothing', [...unhealthy(2), ['stopped-by-hand', 60]], { failures: 2 }],
+    ['a manual stop does not change the count', [...unhealthy(2), ['stopped-by-hand', 60]], { failures: 2 }],
+    ['one success is not a recovery', [...unhealthy(3), ['healthy', 60]], { failures: 0, down: true }],
     [
-      'one success does not end a trouble of two',
-      [...unhealthy(3), ['healthy', 60]],
-      { failures: 0, down: true },
-    ],
-    [
-      'as many successes as recoveryThreshold end it',
+      'recoveryThreshold successes are a recovery',
       [...unhealthy(3), ['healthy', 60], ['healthy', 60]],
       { failures: 0, successes: 2, down: false },
     ],
     [
-      'a failure between the successes does not let it end',
+      'a failure between the successes prevents the recovery',
       [...unhealthy(3), ['healthy', 60], ['unhealthy', 60], ['healthy', 60]],
       { successes: 1, down: true },
     ],
@@ -89,7 +93,7 @@ test('the first failure of a series is remembered, and forgotten with it', () =>
   assert.equal(run([['healthy', 60]], series).firstFailureAt, null);
 });
 
-/** For how many minutes the container has been out after these verdicts, one a minute (or after so many minutes). */
+/** The guest's downtime in minutes after these verdicts, one a minute (or after so many minutes). */
 function outFor(steps: readonly (VerdictKind | 'grace' | 'held' | number)[]): number | null {
   let [now, record, runs] = [NOW, emptyGuestState(), [] as number[]];
   for (const step of steps) {
@@ -104,19 +108,23 @@ function outFor(steps: readonly (VerdictKind | 'grace' | 'held' | number)[]): nu
 }
 
 const outages: readonly (readonly [string, Parameters<typeof outFor>[0], number | null])[] = [
-  ['a run that can not say why', ['healthy', 'inconclusive', 'unhealthy', 'unhealthy'], 2],
-  ['many of them', [...Array<'inconclusive'>(9).fill('inconclusive'), 'unhealthy'], 9],
-  ['the time that a reboot gets', ['healthy', ...Array<'grace'>(15).fill('grace'), 'unhealthy'], 15],
-  ['not what was before an answer', ['unhealthy', 'healthy', 'unhealthy', 'unhealthy'], 1],
-  ['not what a person wants to be down', ['unhealthy', 'stopped-by-hand', 'unhealthy'], 0],
-  ['not a maintenance', ['unhealthy', 'held', 'held', 'unhealthy'], 0],
-  ['not a time without runs', ['unhealthy', 60, 'unhealthy', 'unhealthy'], 1],
-  ['nothing when it answers', ['unhealthy', 'inconclusive', 'healthy'], null],
+  ['includes an inconclusive run', ['healthy', 'inconclusive', 'unhealthy', 'unhealthy'], 2],
+  ['includes many inconclusive runs', [...Array<'inconclusive'>(9).fill('inconclusive'), 'unhealthy'], 9],
+  [
+    'includes the grace period of a reboot',
+    ['healthy', ...Array<'grace'>(15).fill('grace'), 'unhealthy'],
+    15,
+  ],
+  ['excludes the time before a passed check', ['unhealthy', 'healthy', 'unhealthy', 'unhealthy'], 1],
+  ['excludes a manual stop', ['unhealthy', 'stopped-by-hand', 'unhealthy'], 0],
+  ['excludes maintenance', ['unhealthy', 'held', 'held', 'unhealthy'], 0],
+  ['excludes a period without runs', ['unhealthy', 60, 'unhealthy', 'unhealthy'], 1],
+  ['ends when the guest passes its checks', ['unhealthy', 'inconclusive', 'healthy'], null],
 ];
 for (const [what, steps, minutes] of outages)
-  test(`an outage holds ${what}`, () => assert.equal(outFor(steps), minutes));
+  test(`an outage ${what}`, () => assert.equal(outFor(steps), minutes));
 
-test('a restart in place is forgotten only when the container has recovered', () => {
+test('a restart in place is forgotten only when the guest has recovered', () => {
   const restarted = { ...run(unhealthy(3)), restartedAt: NOW };
   assert.equal(run([['healthy', 60]], restarted).restartedAt, NOW);
   assert.equal(
@@ -131,7 +139,7 @@ test('a restart in place is forgotten only when the container has recovered', ()
   );
 });
 
-test('who stopped it is remembered while nothing can be seen, and forgotten with the next sight of it', () => {
+test('a manual stop is remembered while the guest cannot be observed, and forgotten once it is seen again', () => {
   const stopped = run([['stopped-by-hand', 60]]);
   assert.equal(stopped.stoppedByHand, 'because');
   assert.equal(run([['inconclusive', 60]], stopped).stoppedByHand, 'because');
@@ -139,7 +147,7 @@ test('who stopped it is remembered while nothing can be seen, and forgotten with
   assert.equal(run([['healthy', 60]], stopped).stoppedByHand, null);
 });
 
-/** Makes runs at these distances (seconds), which all find the container dead; returns the failures after each. */
+/** Makes runs at these distances (seconds), which all find the guest down; returns the failures after each. */
 function failuresOf(distances: readonly number[], patch: ContainerPatch = {}): number[] {
   const protectedGuest = containerOf(patch);
   let [now, record, runs] = [NOW, emptyGuestState(), [] as number[]];
@@ -152,20 +160,25 @@ function failuresOf(distances: readonly number[], patch: ContainerPatch = {}): n
 }
 
 const paces: readonly (readonly [string, readonly number[], ContainerPatch, readonly number[]])[] = [
-  ['interval 10s, a run a minute: it counts', [60, 60], { intervalMs: 10_000 }, [1, 2, 3]],
-  ['a newcomer who reads for a minute between runs', [10, 70, 10], { intervalMs: 10_000 }, [1, 2, 3, 4]],
-  ['a run every five minutes: it counts once that is known', [300, 300, 300, 300], {}, [1, 1, 1, 2, 3]],
+  ['counts one run a minute with an interval of 10s', [60, 60], { intervalMs: 10_000 }, [1, 2, 3]],
   [
-    'a clock that is late, as GitHub’s',
+    'counts manual runs with a minute’s break between them',
+    [10, 70, 10],
+    { intervalMs: 10_000 },
+    [1, 2, 3, 4],
+  ],
+  ['counts one run every five minutes once that rhythm is known', [300, 300, 300, 300], {}, [1, 1, 1, 2, 3]],
+  [
+    'counts runs of a late scheduler such as GitHub’s',
     [300, 900, 400, 1200, 600, 1500, 300],
     { intervalMs: 8 * MINUTE },
     [1, 2, 3, 4, 5, 6, 7, 8],
   ],
-  ['one run an hour: never', [3600, 3600, 3600, 3600], {}, [1, 1, 1, 1, 1]],
-  ['a laptop that slept for ten minutes', [60, 60, 600, 60], {}, [1, 2, 3, 1, 2]],
-  ['two timers, a moment apart: as one', [2, 58, 2, 58], {}, [1, 1, 2, 2, 3]],
+  ['never counts up with one run an hour', [3600, 3600, 3600, 3600], {}, [1, 1, 1, 1, 1]],
+  ['resets the count after a laptop slept for ten minutes', [60, 60, 600, 60], {}, [1, 2, 3, 1, 2]],
+  ['counts two timers that fire a moment apart as one', [2, 58, 2, 58], {}, [1, 1, 2, 2, 3]],
   [
-    'slow runs, then quick ones: half an interval it stays',
+    'still requires half an interval when slow runs are followed by quick ones',
     [300, 300, 300, 5, 5, 5],
     {},
     [1, 1, 1, 2, 2, 2, 2],
@@ -174,7 +187,7 @@ const paces: readonly (readonly [string, readonly number[], ContainerPatch, read
 for (const [what, distances, patch, expected] of paces)
   test(what, () => assert.deepEqual(failuresOf(distances, patch), expected));
 
-test('runs that are too rare are said to be, and no others', () => {
+test('reports runs as too rare only if they are', () => {
   const hourly = [0, 1, 2].map((hour) => NOW + hour * 60 * MINUTE);
   assert.match(rarePollingProblem(guest, hourly) ?? '', /runs every 1 h.* 3 in a row are never reached/);
   assert.equal(rarePollingProblem(containerOf({ failureThreshold: 1 }), hourly), null);
@@ -186,7 +199,7 @@ test('runs that are too rare are said to be, and no others', () => {
 const kinds = fc.constantFrom<VerdictKind>('healthy', 'unhealthy', 'stopped-by-hand', 'inconclusive');
 const steps = fc.array(fc.tuple(kinds, fc.integer({ min: -7200, max: 7200 })), { maxLength: 30 });
 
-test('an inconclusive run or a stop by hand never moves a count, at whatever time', () => {
+test('an inconclusive run or a manual stop never changes a count, at any time', () => {
   fc.assert(
     fc.property(
       steps,
@@ -209,7 +222,7 @@ test('an inconclusive run or a stop by hand never moves a count, at whatever tim
   );
 });
 
-test('failures never exceed the unhealthy runs, nor what fits into the time at half an interval each', () => {
+test('failures never exceed the number of unhealthy runs or of elapsed half intervals', () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(kinds, fc.integer({ min: 0, max: 170 })), { maxLength: 40 }), (all) => {
       const record = run(all);
@@ -222,7 +235,7 @@ test('failures never exceed the unhealthy runs, nor what fits into the time at h
   );
 });
 
-test('an outage ends with the first answer, also with the one that a failover has seen before any run', () => {
+test('an outage ends with the first passed check, including that of a failover’s verification', () => {
   const down = run(unhealthy(3));
   const [since, again] = [
     down.countedAt ?? 0,

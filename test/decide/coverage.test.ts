@@ -25,19 +25,19 @@ const said = (...jobs: BackupJob[]) =>
   findUncoveredCopies([{ guest: containerOf(), copy: { vmid: 1_000_101, node: 'pve2' } }], jobs).get('dns') ??
   null;
 
-test('a job of all guests, or one that names the copy, covers it', () => {
+test('a job for all guests, or one that names the copy, covers the copy', () => {
   assert.equal(said(job(ALL)), null);
   assert.equal(said(job({ vmids: [101, 1_000_101] })), null);
   assert.equal(said(job(), job({ id: 'other', ...ALL })), null);
 });
 
-test('where no job covered the original either, a failover has changed nothing', () => {
+test('reports nothing if no job covered the original either', () => {
   assert.equal(said(), null);
   assert.equal(said(job({ vmids: [300], guests: [300] })), null);
   assert.equal(said(job({ enabled: false })), null);
 });
 
-test('the command keeps everything that the job names already, virtual machines too', () => {
+test('the command keeps all guests that the job already names, including VMs', () => {
   assert.deepEqual(said(job()), {
     what: 'no backup job covers CT 1000101, the current copy of dns; nightly covers CT 101',
     command: 'pvesh set /cluster/backup/nightly --vmid 101,300,1000101',
@@ -57,12 +57,12 @@ test('copies that the same job lacks get one command, since each command replace
   );
 });
 
-test('the copy is put into the pool of a job of a pool', () => {
+test('advises adding the copy to the pool of a pool-based job', () => {
   const of = said(job({ byVmid: false, vmids: [], pool: 'prod' }));
   assert.equal(of?.command, 'pvesh set /pools --poolid prod --vms 1000101');
 });
 
-test('a disabled job covers nothing, and the job to the storage that is looked at comes first', () => {
+test('a disabled job covers nothing, and a job for the guest’s backup storage comes first', () => {
   const other = job({ id: 'elsewhere', storage: 'usb' });
   assert.match(
     said(job({ enabled: false, vmids: [1_000_101] }), other, job())?.what ?? '',
@@ -70,7 +70,7 @@ test('a disabled job covers nothing, and the job to the storage that is looked a
   );
 });
 
-test('a standby that has taken over is no longer left out by a job of all guests', () => {
+test('a standby that has taken over is no longer excluded from a job for all guests', () => {
   const all = { ...ALL, guests: [101] };
   const command = (excluded: readonly number[]): string | undefined =>
     said(job({ ...all, excluded }))?.command;
@@ -78,7 +78,7 @@ test('a standby that has taken over is no longer left out by a job of all guests
   assert.equal(command([1_000_101]), 'pvesh set /cluster/backup/nightly --delete exclude');
 });
 
-test('a job that is limited to another node does not cover the copy, which gets a job of its own', () => {
+test('advises a separate job if the existing one is limited to another node', () => {
   const limited = { node: 'pve1', mode: 'stop', retention: { 'keep-last': 3 } };
   for (const named of [{}, { vmids: [101, 1_000_101] }, { ...ALL, guests: [101] }])
     assert.equal(

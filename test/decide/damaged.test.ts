@@ -12,7 +12,7 @@ import { backupOf, containerOf, copyOf, MAC, NOW } from './parts.ts';
 
 const CUT_SHORT = ['extracting archive', '/*stdin*\\ : Read error (39) : premature end ', 'tar: Exiting'];
 
-test('a log tells whether the archive itself is broken', () => {
+test('recognizes a damaged archive in a task log', () => {
   for (const line of [
     CUT_SHORT[1] ?? '',
     'tar: Unexpected EOF in archive',
@@ -23,7 +23,7 @@ test('a log tells whether the archive itself is broken', () => {
     assert.deepEqual(readErrorIn(['extracting archive', line]), { why: line.trim(), gone: false });
 });
 
-test('a backup server’s three texts: what it lacks is gone, a wrong checksum may be the node’s', () => {
+test('a missing or truncated chunk is certain damage, but a wrong checksum may be the node’s fault', () => {
   const [before, digest] = ['Error: error extracting archive - failed to copy file contents: ', '01d1f0ca'];
   for (const [line, gone] of [
     [`reading file "/ds/store1/.chunks/01d1/${digest}" failed: No such file or directory (os error 2)`, true],
@@ -33,7 +33,7 @@ test('a backup server’s three texts: what it lacks is gone, a wrong checksum m
     assert.equal(readErrorIn([before + line])?.gone, gone, line);
 });
 
-test('a storage, a network or a target that gives way proves nothing against the archive', () => {
+test('a storage, network or target error does not mark the archive as damaged', () => {
   for (const line of [
     'tar: /mnt/pve/nas/dump/x.tar: Cannot read: Input/output error',
     'cat: x: Stale file handle',
@@ -44,7 +44,7 @@ test('a storage, a network or a target that gives way proves nothing against the
   assert.equal(readErrorIn(['TASK ERROR: unable to restore CT 101 - exit code 2']), null);
 });
 
-test('the mark begins the first line of the notes, which lists show; all that was there stays', () => {
+test('the damage mark starts the first line of the notes, and keeps their text', () => {
   const marked = withDamageMark('of the nightly job\nkeep it', 'tar: Unexpected\nEOF in archive');
   assert.equal(marked, 'ProxWarden: damaged, tar: Unexpected EOF in archive | of the nightly job\nkeep it');
   assert.equal(withDamageMark(marked, 'again'), marked);
@@ -65,7 +65,7 @@ test('the mark begins the first line of the notes, which lists show; all that wa
 
 const rules = { guest: containerOf(), current: copyOf(), macs: [MAC], now: NOW };
 
-test('a damaged one is passed over, unless a person names it', () => {
+test('skips a damaged backup unless an operator names it', () => {
   const broken = backupOf({ minutes: 10, damaged: 'premature end' });
   const whole = backupOf({ minutes: 11 });
   const choice = chooseBackup([broken, whole], rules);
@@ -75,7 +75,7 @@ test('a damaged one is passed over, unless a person names it', () => {
   assert.equal(chooseBackup([broken, whole], { ...rules, named }).chosen?.volid, broken.volid);
 });
 
-test('one far smaller than its neighbours is doubted; two are needed to compare with', () => {
+test('doubts a backup that is far smaller than at least two others', () => {
   const small = backupOf({ minutes: 10, size: 10 });
   const others = [backupOf({ minutes: 70, size: 100 }), backupOf({ minutes: 130, size: 90 })];
   assert.match(suspiciousSize(small, [small, ...others]) ?? '', /^it has 10 B, those beside it 100 B/);

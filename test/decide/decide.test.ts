@@ -13,7 +13,7 @@ const rows: (readonly [string, Decision['kind'], RegExp, World])[] = [
   ['mode: observe', 'none', /mode: observe never acts/, dueWorld().entry('dns', { mode: 'observe' })],
   ['dead node', 'failover', /restore it on pve2 as CT 1000101, in place of CT 101 on pve1/, dueWorld()],
   [
-    'stopped by itself',
+    'stopped unexpectedly',
     'start',
     /is started there once/,
     world().answers('dns', 'silent').stops('pve1', 101).failed(),
@@ -38,25 +38,25 @@ const rows: (readonly [string, Decision['kind'], RegExp, World])[] = [
       .failed(),
   ],
   [
-    'its state is not known, on a living node',
+    'its state is unknown, on an online node',
     'failover',
     /stop and back up/,
     world().answers('dns', 'refused').failed().changeDetail('pve1', 101, { status: null }),
   ],
   [
-    'stopped by hand, however often it failed before',
+    'stopped manually, regardless of earlier failures',
     'none',
     /left alone/,
     world().answers('dns', 'silent').stops('pve1', 101, { lastTask: stopTask }).failed(),
   ],
   [
-    'inconclusive, however often it failed before',
+    'inconclusive, regardless of earlier failures',
     'wait',
     /canaries/,
     dueWorld().but((w) => w.observation.canaries.splice(0, 2, probeOf('silent'), probeOf('silent'))),
   ],
   [
-    'an operation is in hand',
+    'an operation is in progress',
     'none',
     /operation op-1 is under way/,
     dueWorld().but((w) => w.busy.set('dns', 'op-1')),
@@ -72,7 +72,7 @@ const rows: (readonly [string, Decision['kind'], RegExp, World])[] = [
   ],
 ];
 
-/** Stopped on a living node, and no other node may take it. */
+/** Stopped on an online node, and no other node can take it. */
 const stuck = (restartedAt: number | null, downSince = NOW - 12 * MINUTE): World =>
   world()
     .entry('dns', { nodes: [], failover: { restart: 0 } })
@@ -81,24 +81,24 @@ const stuck = (restartedAt: number | null, downSince = NOW - 12 * MINUTE): World
     .failed()
     .record('dns', { restartedAt, downSince });
 rows.push(
-  ['it has stopped, and has nowhere to go', 'start', /can't be moved now: it is started there/, stuck(null)],
-  ['its start was in vain a moment ago', 'blocked', /no node can take it/, stuck(NOW - 4 * MINUTE)],
-  ['its start was in vain some minutes ago', 'start', /started there/, stuck(NOW - 6 * MINUTE)],
+  ['it has stopped, and has no target node', 'start', /can't be moved now: it is started there/, stuck(null)],
+  ['its start failed a moment ago', 'blocked', /no node can take it/, stuck(NOW - 4 * MINUTE)],
+  ['its start failed some minutes ago', 'start', /started there/, stuck(NOW - 6 * MINUTE)],
   [
     'it has stopped soon after a failover',
     'start',
     /started there/,
     stuck(null).record('dns', { lastFailoverAt: NOW - 10 * MINUTE }),
   ],
-  ['it has been down for long', 'blocked', /no node/, stuck(NOW - HOUR, NOW - 3 * HOUR)],
+  ['it has been down for a long time', 'blocked', /no node/, stuck(NOW - HOUR, NOW - 3 * HOUR)],
   [
-    'it has stopped, and something else answers at its address',
+    'it has stopped, and something else responds at its address',
     'blocked',
     /no node can take it/,
     stuck(null).answers('dns', 'refused'),
   ],
   [
-    'it hangs, and has nowhere to go',
+    'it hangs, and has no target node',
     'blocked',
     /no node can take it/,
     world()
@@ -115,12 +115,12 @@ for (const [what, kind, why, w] of rows)
     assert.equal(decision.action !== null, kind === 'failover');
   });
 
-test('by hand, an operation in hand still means hands off', () => {
+test('a manual request does nothing while an operation is in progress', () => {
   const w = dueWorld().but((x) => x.busy.set('dns', 'op-1'));
   assert.equal(w.decides('dns', { mode: 'by-hand' }).kind, 'none');
 });
 
-test('by hand, counts and verdict do not matter', () => {
+test('a manual request ignores failure counts and health', () => {
   assert.equal(dueWorld().failed('dns', 0).decides('dns', { mode: 'by-hand' }).action?.mode, 'by-hand');
   const blind = dueWorld().but((w) =>
     w.observation.canaries.splice(0, 2, probeOf('silent'), probeOf('silent')),
@@ -128,13 +128,13 @@ test('by hand, counts and verdict do not matter', () => {
   assert.equal(blind.decides('dns', { mode: 'by-hand' }).kind, 'failover');
 });
 
-test('by hand, mode: observe still never acts', () => {
+test('a manual request never acts on a guest with mode: observe', () => {
   const decision = dueWorld().entry('dns', { mode: 'observe' }).decides('dns', { mode: 'by-hand' });
   assert.equal(decision.kind, 'blocked');
   assert.deepEqual(failedGates(decision), ['mode']);
 });
 
-test('by hand, a container of mode: observe without vmids for copies is blocked, and not a crash', () => {
+test('a manual request for a guest with mode: observe and no vmids for copies is blocked without a crash', () => {
   const w = dueWorld().entry('dns', {
     mode: 'observe',
     nodes: [],
@@ -143,7 +143,7 @@ test('by hand, a container of mode: observe without vmids for copies is blocked,
   assert.equal(w.decides('dns', { mode: 'by-hand' }).kind, 'blocked');
 });
 
-test('a request decides on its container alone', () => {
+test('a request decides only on its own guest', () => {
   const w = dueWorld().has({ name: 'web', vmid: 102 }, 'pve2');
   assert.deepEqual(
     w.decisions({ container: 'web', mode: 'planned' }).map((d) => d.container),
@@ -151,7 +151,7 @@ test('a request decides on its container alone', () => {
   );
 });
 
-test('every blocked decision names what would flip it', () => {
+test('every blocked decision names a fix', () => {
   for (const change of [
     (w: World) => w.entry('dns', { failover: { auto: false } }),
     (w: World) => w.but((x) => void (x.view.storages = [])),
@@ -165,7 +165,7 @@ test('every blocked decision names what would flip it', () => {
   }
 });
 
-test('one decision per container that is not off, by priority and then by name', () => {
+test('makes one decision per guest that is not off, ordered by priority and name', () => {
   const w = world();
   for (const [name, priority] of [
     ['b', 5],

@@ -29,7 +29,7 @@ function whyNot(given: Parameters<typeof configOf>[0], rights = UNKNOWN_PRIVILEG
     .join('; ');
 }
 
-test('a test copy has a vmid that no copy of any container takes', () => {
+test('a test copy gets a vmid that no copy of any guest uses', () => {
   assert.equal(drillVmid(101, [101, 1_000_101]), 999_000_101);
   assert.equal(drillVmid(101, [999_000_101]), 999_000_102);
   assert.equal(drillVmid(1_000_101, []), 999_000_101);
@@ -41,7 +41,7 @@ test('a test copy has a vmid that no copy of any container takes', () => {
   assert.ok(!isDrillVmid(998_000_101));
 });
 
-test('its notes are known to its own operation, and are no lineage line', () => {
+test('a test copy’s notes identify its operation, and are not a lineage line', () => {
   const notes = drillDescription('a test copy of web', 'op-20261122T201647-a1b2c3', 'nas:backup/x.tar.zst');
   assert.equal(parseLineage(notes), null);
   assert.ok(isDrillOf(`${notes}\n`, 'op-20261122T201647-a1b2c3'));
@@ -49,7 +49,7 @@ test('its notes are known to its own operation, and are no lineage line', () => 
   assert.ok(!isDrillOf('', 'op-20261122T201647-a1b2c3'));
 });
 
-test('its notes say whose test it was, and until when it was planned', () => {
+test('a test copy’s notes name the tested guest and the planned end', () => {
   const id = 'op-20261122T201647-a1b2c3';
   const begun = Date.UTC(2026, 10, 22, 20, 16, 47);
   const notes = (until: number | null): string => drillDescription(testCopyText('web', until), id, 'nas:x');
@@ -63,7 +63,7 @@ test('its notes say whose test it was, and until when it was planned', () => {
   assert.equal(readDrillNotes(notes(null).replace(id, 'op-1')), null);
 });
 
-test('the memory of a test copy keeps no failover from its node: it makes way', () => {
+test('a test copy’s memory does not keep a failover off its node', () => {
   const held = (tags: readonly string[]): number => {
     const w = world().runs('pve2', 999_000_102, { memUsed: 2 * GIB, tags: [...tags] });
     w.node('pve2').memUsed = 8 * GIB;
@@ -72,7 +72,7 @@ test('the memory of a test copy keeps no failover from its node: it makes way', 
   assert.equal(held([]) - held([DRILL_TAG]), 2);
 });
 
-test('every network card is cut off, whatever it said before', () => {
+test('disconnects every network card, regardless of its previous setting', () => {
   const nets = withLinksDown({
     net0: 'name=eth0,bridge=vmbr0,hwaddr=BC:24:11:00:01:01,ip=10.0.0.101/24,type=veth',
     net1: 'name=eth1,bridge=vmbr1,link_down=0',
@@ -85,7 +85,7 @@ test('every network card is cut off, whatever it said before', () => {
   assert.equal(firstConnectedNet({ ...nets, net2: 'name=eth2,bridge=vmbr0,link_down=0' }), 'net2');
 });
 
-test('what would run on the node, or reach its hardware, is not tested', () => {
+test('refuses to test a guest that would run code on the node or access its hardware', () => {
   assert.equal(whyNot({}), '');
   assert.match(
     whyNot({ hookscript: 'local:snippets/a.sh' }),
@@ -99,13 +99,13 @@ test('what would run on the node, or reach its hardware, is not tested', () => {
   // These devices belong to a VPN or a media server.
   const shared = ['/dev/net/tun', '/dev/dri/renderD128', '/dev/fuse', '/dev/nvidia0', '/dev/nvidia-uvm'];
   assert.equal(whyNot({ devices: shared.map((path, n) => ({ key: `dev${n}`, path })) }), '');
-  // The copy of a virtual machine comes up without USB devices, whether a mapping names them or not.
+  // The copy of a VM starts without USB devices, whether they are mapped or not.
   const sticks = ['host=10c4:ea60', 'mapping=zigbee'].map((path, n) => ({ key: `usb${n}`, path }));
   assert.equal(whyNot({ vm: { ...vm, args: null }, devices: sticks }), '');
   assert.match(whyNot({ privileged: true }, { maySysModify: false, mayNameDisks: null }), /Sys\.Modify/);
 });
 
-test('the node’s own folders are left out, and that is said', () => {
+test('omits bind mounts of the node’s directories, and reports them', () => {
   const mount = { path: '/data', bytes: null, backup: false, options: {} };
   const {
     bars,
@@ -124,7 +124,7 @@ test('the node’s own folders are left out, and that is said', () => {
   assert.equal(tested.failover.restoreVia, 'api');
 });
 
-test('a result claims no more than was seen', () => {
+test('a result claims no more than was observed', () => {
   const said = (more: object): string => drillResultText({ ...TESTED, ...more }, NOW);
   assert.match(
     said({}),
@@ -137,7 +137,7 @@ test('a result claims no more than was seen', () => {
   assert.match(said({ failure: 'it stopped' }), /^did not come back from .*: it stopped$/);
 });
 
-test('only a check that goes to the container itself speaks against it', () => {
+test('only a check that targets the guest itself can fail the test', () => {
   const common = { label: 'check', timeoutMs: 1, attempts: 1 } as const;
   const tcp = (host: string, ips: readonly string[]): readonly unknown[] => {
     const question = toIsolatedCheck({ ...common, kind: 'tcp', host, port: 80 }, ips);
@@ -152,7 +152,7 @@ test('only a check that goes to the container itself speaks against it', () => {
   assert.equal(toIsolatedCheck({ ...common, kind: 'ping', host: '10.0.0.101' }, ['10.0.0.101']), null);
 });
 
-describe('the test that is due', () => {
+describe('the next scheduled test restore', () => {
   const day = 86_400_000;
   const at = (name: string, ago: number): Record<string, DrillHistory> => {
     const last = { ...TESTED, at: NOW - ago };
@@ -178,25 +178,25 @@ describe('the test that is due', () => {
     })?.name;
   };
 
-  test('is that of who was never tested, else the oldest', () => {
+  test('picks a guest that was never tested, or else the one tested longest ago', () => {
     assert.equal(due(), 'dns');
     assert.equal(due({ drilled: at('dns', 30 * day) }), 'other');
     assert.equal(due({ drilled: { ...at('dns', 30 * day), ...at('other', 8 * day) } }), 'dns');
     assert.equal(due({ drilled: { ...at('dns', 6 * day), ...at('other', 8 * day) } }), 'other');
     assert.equal(due({ drilled: { ...at('dns', 6 * day), ...at('other', 6 * day) } }), undefined);
   });
-  test('keeps to its hours, also over midnight', () => {
+  test('stays within its hours, also across midnight', () => {
     assert.equal(due({}, { from: 60, to: 300 }), 'dns');
     assert.equal(due({}, { from: 61, to: 300 }), undefined);
     assert.equal(due({}, { from: 1380, to: 120 }), 'dns');
     assert.equal(due({ minute: 120 }, { from: 1380, to: 120 }), undefined);
   });
-  test('waits while another begins, and a day after one that found nothing out', () => {
+  test('waits while another test starts, and for a day after an inconclusive one', () => {
     assert.equal(due({ untested: { dns: { at: NOW - 60_000 } } }), undefined);
     assert.equal(due({ untested: { dns: { at: NOW - 3_600_000 } } }), 'other');
     assert.equal(due({ untested: { dns: { at: NOW - 2 * day } } }), 'dns');
   });
-  test('waits while everything is paused, and is not that of who is in maintenance', () => {
+  test('waits during a pause, and skips guests in maintenance', () => {
     const brake = { since: 0, until: null, by: 'anna', reason: '' };
     assert.equal(due({ state: { paused: brake, maintenance: {} } }), undefined);
     assert.equal(due({ state: { paused: null, maintenance: { dns: brake } } }), 'other');

@@ -1,5 +1,5 @@
 /**
- * Tests several clusters and stand-alone nodes: the memory of silent ones, the limits that a hidden one sets, and the places
+ * Tests several clusters and stand-alone nodes: what is remembered of unreachable ones, what they block, and the targets
  * for a copy.
  */
 import assert from 'node:assert/strict';
@@ -60,7 +60,7 @@ function pair(): World & { readonly cellar: ClusterView } {
   return Object.assign(w, { cellar });
 }
 
-/** The whole cluster is silent now. */
+/** No node of the cluster responds any more. */
 function silent(view: ClusterView): ClusterView {
   return {
     ...view,
@@ -82,7 +82,7 @@ function silent(view: ClusterView): ClusterView {
   };
 }
 
-/** Home has died, and its failures have been counted. */
+/** Home has failed, and its failures have been counted. */
 function dead(w = pair()): typeof w {
   w.answers('dns', 'silent').failed();
   w.observation.backups = w.observation.backups.filter((b) => b.cluster !== 'home');
@@ -96,8 +96,8 @@ function said(w: World): typeof w {
   return w;
 }
 
-describe('what is remembered', () => {
-  test('of a silent cluster: its nodes, and the copies that were last known to be there', () => {
+describe('the last known members of a cluster', () => {
+  test('are the nodes and copies last seen in a cluster that does not respond', () => {
     const view = withLastKnownMembers(silent(pair().view), pair().state);
     assert.equal(view.remembered, NOW - MINUTE);
     assert.deepEqual([view.standalone, view.quorate, view.via], [true, false, null]);
@@ -111,7 +111,7 @@ describe('what is remembered', () => {
     );
   });
 
-  test('nothing of one that refuses, that lets nobody in, that has no quorum, or that the state does not know', () => {
+  test('are not used if the cluster refuses connections, denies access, has no quorum or is unknown to the state', () => {
     const w = pair();
     const patches = [{ silent: false }, { ok: true }, { silent: undefined }];
     for (const patch of patches) {
@@ -129,13 +129,13 @@ describe('what is remembered', () => {
   });
 });
 
-describe('a silent stand-alone node', () => {
-  test('is unhealthy and counted while the canaries answer', () => {
+describe('a guest on an unresponsive stand-alone node', () => {
+  test('is unhealthy and counted while the canaries respond', () => {
     assert.match(dead().decides().verdict.reason, /stand-alone node pve1 is silent/);
     assert.equal(dead().decides().verdict.kind, 'unhealthy');
   });
 
-  test('is inconclusive without canaries that answer, and while anything of it answers', () => {
+  test('is inconclusive if no canary responds, or if anything on the node responds', () => {
     const rows: [RegExp, (w: World) => void][] = [
       [
         /in doubt/,
@@ -155,7 +155,7 @@ describe('a silent stand-alone node', () => {
     }
   });
 
-  test('of which the state knows nothing, nothing is done', () => {
+  test('is left alone if the state does not know the node', () => {
     const w = pair();
     w.state.clusters = {};
     const decision = dead(w).decides();
@@ -165,7 +165,7 @@ describe('a silent stand-alone node', () => {
     assert.match(asked.why, /^quorum: no node with quorum answers in cluster home/);
   });
 
-  test('silence alone proves nothing; a word does, and the copy gets its own vmid there', () => {
+  test('is failed over only after a confirmation, and keeps its vmid in the other cluster', () => {
     const before = dead().decides();
     assert.match(before.why, /^proof: .*P0.*stand-alone node pve1 is silent/);
     const { action, why } = said(dead()).decides();
@@ -174,14 +174,14 @@ describe('a silent stand-alone node', () => {
     assert.match(why, /restore it on cellar\/pve9 as CT 101/);
   });
 
-  test('a taken vmid: the next one of the list; all taken: blocked', () => {
+  test('gets the next vmid of the list if its own is taken, and is blocked if all are', () => {
     const taken = (...vmids: number[]) =>
       said(
         dead().but((w) =>
           w.cellar.guests.push(...vmids.map((vmid) => guestOf('pve9', vmid, { name: 'other' }))),
         ),
       );
-    // Their MACs show that they are no copies.
+    // Their MAC addresses show that they are not copies.
     const read = (w: World, ...vmids: number[]) =>
       w.but((x) =>
         x.observation.clusters['cellar']?.details.push(
@@ -201,7 +201,7 @@ describe('a silent stand-alone node', () => {
     assert.match(taken(101).decides().why, /^lineage: CT 101 on pve9 in cluster cellar may be a later copy/);
   });
 
-  test('another storage under the right name is not the backup', () => {
+  test('is not restored from a different storage with the same name', () => {
     const w = said(dead()).but((x) => x.observation.backups.forEach((b) => void (b.cluster = 'home')));
     w.observation.backups.forEach((b) =>
       Object.assign(b, { storage: 'nas', volid: 'nas:backup/ct101-60min' }),
@@ -217,7 +217,7 @@ describe('a cluster that could hold a later copy', () => {
     return w;
   };
 
-  test('out of sight: nothing is started anywhere, and it says what would help', () => {
+  test('blocks every start while it is unreachable, and the gate names a fix', () => {
     const w = living().entry('dns', { nodes: [CELLAR, { cluster: 'home', node: 'pve1' }] });
     const gate = hide(w)
       .decides()
@@ -227,7 +227,7 @@ describe('a cluster that could hold a later copy', () => {
     assert.match(gate?.flip ?? '', /fence confirm cellar\/pve9`$/);
   });
 
-  test('read to be off, or accepted by name: it holds up nothing', () => {
+  test('blocks nothing if it is read as off, or if the inventory accepts the risk', () => {
     const off = hide(living());
     off.observation.clusters['cellar']?.fences.push({
       node: 'pve9',
@@ -242,7 +242,7 @@ describe('a cluster that could hold a later copy', () => {
   });
 });
 
-test('a site that is lost as a whole: never by itself, and by hand only with a proof for every node of it', () => {
+test('a lost site is never failed over automatically, and manually only with a proof for each node', () => {
   const w = pair();
   w.view.standalone = false;
   const nodes = ['pve1', 'pve2'].map((name) => ({ name, ip: null }));
@@ -273,7 +273,7 @@ test('a site that is lost as a whole: never by itself, and by hand only with a p
 });
 
 describe('copies in several clusters', () => {
-  test('the highest epoch of all of them is the current one, whatever it is called', () => {
+  test('the copy with the highest epoch in any cluster is current, whatever its name', () => {
     const w = pair();
     const line = lineOf({ cluster: 'cellar', node: 'pve9', vmid: 101, supersedes: 'home/pve1/101@0' });
     w.cellar.guests.push(guestOf('pve9', 101));
@@ -291,7 +291,7 @@ describe('copies in several clusters', () => {
     assert.deepEqual(problems, []);
   });
 
-  test('two of one epoch in two clusters are told, and known apart though they have one name', () => {
+  test('two copies of one epoch on nodes of the same name are reported and distinguished', () => {
     const w = pair();
     for (const [view, node] of [
       [w.view, 'pve1'],
@@ -309,7 +309,7 @@ describe('copies in several clusters', () => {
     );
   });
 
-  test('a copy in a cluster that is silent now is remembered by the state', () => {
+  test('the state remembers a copy in a cluster that no longer responds', () => {
     const w = pair();
     const copy = copyOf({ cluster: 'cellar', node: 'pve9', vmid: 101, epoch: 1, phase: 'live' });
     w.record('dns', { current: copy });

@@ -12,10 +12,10 @@ function blockedBy(decision: Decision, gate: string, evidence: RegExp): void {
   assert.equal(decision.action, null);
 }
 
-/** The service hangs on a living node and has been restarted there already: it is to be moved. */
+/** The service hangs on an online node and has already been restarted there, so a failover is due. */
 const hanging = (): World => world().answers('dns', 'refused').failed().record('dns', { restartedAt: 1 });
 
-test('a dead, fenced node: the action says everything that will be done', () => {
+test('the action for a failed, fenced node lists everything that will be done', () => {
   assert.deepEqual(dueWorld().decides().action, {
     container: 'dns',
     mode: 'automatic',
@@ -38,7 +38,7 @@ test('a dead, fenced node: the action says everything that will be done', () => 
   });
 });
 
-test('a living source: stopped, backed up afresh, onboot off', () => {
+test('a source on an online node is stopped, backed up and set to onboot=0', () => {
   const { action, why } = hanging().decides();
   assert.equal(action?.sourceAlive, true);
   assert.equal(action.volid, null);
@@ -47,7 +47,7 @@ test('a living source: stopped, backed up afresh, onboot off', () => {
 });
 
 // Source
-test('a node that corosync lists and whose API is silent is hands off', () =>
+test('blocks if corosync lists the node but its API does not respond', () =>
   blockedBy(
     dueWorld()
       .but((w) => void (w.node('pve1').online = true))
@@ -55,20 +55,20 @@ test('a node that corosync lists and whose API is silent is hands off', () =>
     'source',
     /its API does not answer/,
   ));
-test('beforeFailover: never, on a living node: an older backup is a person’s decision', () => {
+test('with beforeFailover: never, an operator has to accept an older backup of an online source', () => {
   const w = hanging().entry('dns', { backup: { beforeFailover: 'never' } });
   blockedBy(w.decides(), 'source', /rules out a fresh backup/);
   assert.equal(w.decides('dns', { mode: 'by-hand' }).action?.volid, null);
   const backup = { volid: 'nas:backup/ct101-60min', acceptAgeMs: HOUR };
   assert.equal(w.decides('dns', { mode: 'by-hand', backup }).action?.volid, backup.volid);
 });
-test('--planned demands a source that is alive', () =>
+test('--planned requires the source node to be online', () =>
   blockedBy(dueWorld().decides('dns', { mode: 'planned' }), 'source', /--planned needs the source alive/));
-test('by hand, a healthy container is moved with --planned only', () => {
+test('a healthy guest is moved manually only with --planned', () => {
   blockedBy(world().decides('dns', { mode: 'by-hand' }), 'source', /is healthy/);
   assert.equal(world().decides('dns', { mode: 'planned' }).kind, 'failover');
 });
-test('a container that is nowhere in the cluster', () =>
+test('blocks a guest that is not in the cluster', () =>
   blockedBy(
     dueWorld()
       .but((w) => void (w.view.guests = []))
@@ -79,12 +79,12 @@ test('a container that is nowhere in the cluster', () =>
 
 // Proof
 const notFenced = (): World => world().dies('pve1').failed();
-test('P1 is not enough unless the inventory accepts it by name', () => {
+test('the proof unreachable is not enough unless the inventory accepts it', () => {
   blockedBy(notFenced().decides(), 'proof', /P1.*failover\.proof: stopped demands one; .*has no fence/);
   const accepted = notFenced().entry('dns', { failover: { proof: 'offline-accepted' } });
   assert.equal(accepted.decides().kind, 'failover');
 });
-test('nobody is told to wait for a proof that would not be enough', () => {
+test('never advises waiting for a proof that would not be enough', () => {
   const lately = notFenced().but((w) => void (w.state.silent['home/pve1'] = { since: NOW - 5000, at: NOW }));
   const way = (w: World): string => w.decides().gates.find((g) => g.gate === 'proof')?.flip ?? '';
   assert.match(
@@ -93,52 +93,52 @@ test('nobody is told to wait for a proof that would not be enough', () => {
   );
   assert.match(way(lately.entry('dns', { failover: { proof: 'offline-accepted' } })), /; look again: /);
 });
-test('with a plug the node is powered off first', () => {
+test('a node with a plug is fenced first', () => {
   assert.deepEqual(notFenced().plug('pve1').decides().action?.fence, ['home/pve1']);
 });
-test('proof: fenced demands P3 of a dead node, and takes the word of a living one', () => {
+test('proof: fenced requires a fence for a failed node, but trusts an online one', () => {
   const fenced = { failover: { proof: 'fenced' } } as const;
   assert.equal(dueWorld().entry('dns', fenced).decides().kind, 'failover');
   blockedBy(notFenced().entry('dns', fenced).decides(), 'proof', /failover\.proof: fenced demands one/);
   assert.equal(hanging().entry('dns', fenced).decides().kind, 'failover');
 });
-test('two votes, no fence: never', () => {
+test('blocks with two votes and no fence', () => {
   const w = new World(['pve1', 'pve2'])
     .has({ failover: { proof: 'offline-accepted' } })
     .dies('pve1')
     .failed();
   blockedBy(w.decides(), 'proof', /only 1 other vote/);
 });
-test('two votes, fenced: yes', () => {
+test('fails over with two votes if the node is fenced', () => {
   const w = new World(['pve1', 'pve2']).has().dies('pve1').reads('pve1', 'off').failed();
   assert.equal(w.decides().action?.target.node, 'pve2');
 });
-test('an answering address keeps a node from being fenced', () => {
+test('a responding address prevents the fence of a node', () => {
   const w = notFenced().plug('pve1').answers('dns', 'refused');
   blockedBy(w.decides(), 'proof', /dns on pve1 answers/);
 });
 
-// The others: a superseded original on a node that is dead again
+// Other copies: a superseded original on a node that has failed again
 const again = (): World =>
   world().copy().dies('pve1').answers('dns', 'silent').failed().record('dns', { restartedAt: 1 });
-test('a superseded original on a dead node needs its own proof', () => {
+test('a superseded original on a failed node needs a separate proof', () => {
   blockedBy(again().decides(), 'proof', /CT 101 on pve1 is (probably|not proven to be) off/);
   assert.deepEqual(again().plug('pve1').decides().action?.fence, ['home/pve1']);
   assert.deepEqual(again().reads('pve1', 'off').decides().action?.fence, []);
 });
-test('… and must not be able to start when its node returns', () => {
+test('a superseded original must not be able to start when its node recovers', () => {
   const w = again()
     .reads('pve1', 'off')
     .but((x) => void (x.view.mayGuard = false));
   blockedBy(w.decides(), 'return', /CT 101 on pve1 would start by itself/);
   assert.equal(w.guard('pve1', 101).decides().kind, 'failover');
 });
-test('… and with its node alive, must be stopped there', () => {
+test('a superseded original on an online node must be stopped', () => {
   const w = world().copy().answers('dns', 'silent').failed().record('dns', { restartedAt: 1 });
   blockedBy(w.decides(), 'proof', /CT 101 is running there/);
   assert.equal(w.stops('pve1', 101).decides().action?.epoch, 2);
 });
-test('a copy on a dead node, its original alive and stopped: the next epoch', () => {
+test('a copy on a failed node gets the next epoch while its original is stopped on an online node', () => {
   const w = world()
     .copy()
     .stops('pve1', 101)
@@ -156,7 +156,7 @@ test('a copy on a dead node, its original alive and stopped: the next epoch', ()
 });
 
 // Return
-test('an original that would start by itself when its node returns blocks, unless accepted by name', () => {
+test('an original that would start when its node recovers blocks, unless the inventory accepts the risk', () => {
   const w = dueWorld().but((x) => void (x.view.mayGuard = false));
   blockedBy(w.decides(), 'return', /would start by itself/);
   const accepted = w.entry('dns', { failover: { returnRisk: 'accepted' } });
@@ -164,11 +164,11 @@ test('an original that would start by itself when its node returns blocks, unles
 });
 
 // Backup
-test('no usable backup: blocked, with the reasons', () => {
+test('blocks without a usable backup, and gives the reasons', () => {
   const w = dueWorld().but((x) => void (x.observation.backups = [backupOf({ verification: 'failed' })]));
   blockedBy(w.decides(), 'backup', /no usable backup of CT 101 on nas .*verification failed/);
 });
-test('older than the RPO: blocked, with the one command that accepts the loss', () => {
+test('blocks on a backup older than the RPO, and names the command that accepts the loss', () => {
   const w = dueWorld().but((x) => void (x.observation.backups = [backupOf({ minutes: 25 * 60 })]));
   const decision = w.decides();
   blockedBy(decision, 'backup', /1 d 1 h old, and backup.maxAge is 1 d/);
@@ -184,7 +184,7 @@ test('older than the RPO: blocked, with the one command that accepts the loss', 
     /25|1 d/,
   );
 });
-test('what counts is what would be lost: while its node is silent a backup grows no older', () => {
+test('a backup does not age while the node is down, because only lost data counts', () => {
   const aged = (minutes: number, silent: number, seen = 0): Decision =>
     dueWorld()
       .but((x) => {
@@ -198,16 +198,16 @@ test('what counts is what would be lost: while its node is silent a backup grows
     decision.gates.find((g) => g.gate === 'backup')?.evidence ?? '',
     /1 d 6 h old \(23 h when its node fell silent\)/,
   );
-  // The loss to accept stays the same, however late somebody reads this.
+  // The loss to accept stays the same, however late an operator reads this.
   for (const hours of [2, 9])
     assert.match(
       aged((30 + hours) * 60 - 5, hours).gates.find((g) => g.gate === 'backup')?.flip ?? '',
       /--accept-data-loss 30h/,
     );
-  // No run has looked for five hours, so the container may have come back and written meanwhile.
+  // There was no poll for five hours, so the guest may have recovered and written data.
   blockedBy(aged(30 * 60, 7, 5), 'backup', /1 d 6 h old, and backup.maxAge/);
 });
-test('a lost state knows of no silence: the backup counts with its full age', () => {
+test('a backup counts with its full age if the state is lost', () => {
   const w = dueWorld().but((x) => {
     x.observation.backups = [backupOf({ minutes: 30 * 60 })];
     delete x.state.silent['home/pve1'];
@@ -225,13 +225,13 @@ test('MACs of another vmid than the current one do not identify its backups', ()
 });
 
 // Target
-test('no node can take it: blocked, each with its reason', () => {
+test('blocks if no node can take the guest, and gives a reason for each node', () => {
   const w = dueWorld().but((x) => void (x.view.storages = []));
   const decision = w.decides();
   blockedBy(decision, 'target', /home\/pve2:? storage local is not there; home\/pve3:? storage local/);
   assert.equal(decision.rejected.length, 2);
 });
-test('a person’s target is the only one', () => {
+test('a requested target is the only candidate', () => {
   const to = { cluster: 'home', node: 'pve3' };
   const { action } = dueWorld().decides('dns', { mode: 'by-hand', to });
   assert.deepEqual([action?.target, action?.alternatives], [to, []]);
@@ -249,7 +249,7 @@ test('maxAttempts bounds the alternatives', () => {
     [],
   );
 });
-test('memory that one failover takes is not there for the next', () => {
+test('memory that one failover takes is not available to the next', () => {
   const w = dueWorld();
   w.node('pve2').memUsed = 14.5 * GIB;
   w.has({ name: 'web', vmid: 102, priority: 1 }).answers('web', 'silent').failed('web');
@@ -259,7 +259,7 @@ test('memory that one failover takes is not there for the next', () => {
     ['pve2', 'pve3'],
   );
 });
-test('a blocked one reserves nothing', () => {
+test('a blocked failover reserves nothing', () => {
   const w = dueWorld();
   w.node('pve2').memUsed = 14.5 * GIB;
   w.has({ name: 'web', vmid: 102, priority: 1 }).answers('web', 'silent').failed('web');
@@ -271,7 +271,7 @@ test('a blocked one reserves nothing', () => {
   );
 });
 
-test('an observation that has grown old proves nothing', () => {
+test('a stale observation proves nothing', () => {
   blockedBy(
     notFenced()
       .reads('pve1', 'off')
@@ -281,7 +281,7 @@ test('an observation that has grown old proves nothing', () => {
     /reads are 60 s old/,
   );
 });
-test('a healthy source that is only superseded on paper is left alone', () => {
+test('a healthy source with a superseded original is left alone', () => {
   const w = world()
     .copy()
     .but((x) => void (x.view.details = x.view.details.map((d) => detailOf(d.node, d.vmid, d))));

@@ -17,19 +17,19 @@ function webCopyOn(node: string, epoch = 1): World {
     .copy({ container: 'web', node, vmid: epoch * 1_000_000 + 102, epoch, supersedes: 'pve2/102@0' });
 }
 
-test('offline in a quorate view, API silent, no guest answers: it may be powered off', () => {
+test('a node may be fenced if a quorate view reports it offline and neither its API nor a guest responds', () => {
   assert.equal(why(dead()), null);
 });
 
 const forbidden: readonly (readonly [string, RegExp, World])[] = [
   ['it has no driver', /has no fence/, world().dies('pve1')],
   [
-    'its only driver is a person',
+    'its only driver is manual',
     /has no fence/,
     dead().but((w) => void (w.fences['pve1'] = [{ driver: 'manual', validMs: 1 }])),
   ],
   [
-    'its drivers are for people, or can not be asked',
+    'its drivers are for operators only, or cannot be queried',
     /has no fence/,
     dead().but(
       (w) => void (w.fences['pve1'] = [{ driver: 'pve' }, { driver: 'ssh' }, { driver: 'ha-watchdog' }]),
@@ -42,25 +42,29 @@ const forbidden: readonly (readonly [string, RegExp, World])[] = [
     /no node with quorum calls/,
     dead().but((w) => void (w.view.standalone = true)),
   ],
-  ['it is in no list', /no node with quorum calls/, dead().but((w) => void w.view.nodes.shift())],
   [
-    'this runner is the other one of two nodes, without a QDevice',
+    'it is not listed in the cluster',
+    /no node with quorum calls/,
+    dead().but((w) => void w.view.nodes.shift()),
+  ],
+  [
+    'the ProxWarden host is the other one of two nodes, without a QDevice',
     /neither may power off the other/,
     dead().but((w) => void (w.view.runnerOnOne = true)),
   ],
-  ['its API answers', /API of pve1 answers/, dead().but((w) => void (w.node('pve1').apiAnswers = true))],
+  ['its API responds', /API of pve1 answers/, dead().but((w) => void (w.node('pve1').apiAnswers = true))],
   [
-    'its API was not asked',
+    'its API was not queried',
     /API of pve1 answers/,
     dead().but((w) => void (w.node('pve1').apiAnswers = null)),
   ],
   [
-    'its endpoint answers, without quorum',
+    'its endpoint responds, without quorum',
     /API of pve1 answers/,
     dead().but((w) => void Object.assign(w.view.endpoints[0] ?? {}, { ok: true })),
   ],
   [
-    'its own address answers a ping',
+    'its own address responds to a ping',
     /pve1 answers a ping \(10\.0\.0\.11\)/,
     dead().but((w) => void (w.node('pve1').pingAnswers = true)),
   ],
@@ -69,19 +73,19 @@ const forbidden: readonly (readonly [string, RegExp, World])[] = [
     /disagree: .* so pve1 is not powered off/,
     dead().but((w) => void Object.assign(w.view.endpoints[2] ?? {}, { online: ['pve3'] })),
   ],
-  ['the container itself answers', /dns on pve1 answers/, dead().answers('dns', 'refused')],
+  ['the guest itself responds', /dns on pve1 answers/, dead().answers('dns', 'refused')],
   [
-    'a neighbour on it answers',
+    'another guest on it responds',
     /web on pve1 answers/,
     world().has({ name: 'web', vmid: 102 }).dies('pve1').plug('pve1').answers('web', 'ok'),
   ],
   [
-    'a copy that had been failed over to it answers',
+    'a copy that was failed over to it responds',
     /web on pve1 answers/,
     webCopyOn('pve1').dies('pve1').plug('pve1').answers('web', 'ok'),
   ],
   [
-    'a later copy on it answers, and an earlier one is elsewhere',
+    'a later copy on it responds, and an earlier one is elsewhere',
     /web on pve1 answers/,
     webCopyOn('pve3')
       .copy({ container: 'web', node: 'pve1', epoch: 2, vmid: 2_000_102 })
@@ -90,7 +94,7 @@ const forbidden: readonly (readonly [string, RegExp, World])[] = [
       .answers('web', 'ok'),
   ],
   [
-    'an unstarted copy elsewhere does not explain the answer',
+    'an unstarted copy elsewhere does not explain the response',
     /web on pve1 answers/,
     world()
       .has({ name: 'web', vmid: 102 })
@@ -100,7 +104,7 @@ const forbidden: readonly (readonly [string, RegExp, World])[] = [
       .answers('web', 'ok'),
   ],
   [
-    'a line far from home does not explain the answer',
+    'a lineage line under the wrong vmid does not explain the response',
     /web on pve1 answers/,
     world()
       .has({ name: 'web', vmid: 102 })
@@ -111,18 +115,18 @@ const forbidden: readonly (readonly [string, RegExp, World])[] = [
   ],
 ];
 for (const [what, reason, w] of forbidden)
-  test(`not powered off: ${what}`, () => assert.match(why(w) ?? '', reason));
+  test(`not fenced: ${what}`, () => assert.match(why(w) ?? '', reason));
 
-test('a live copy elsewhere explains why the superseded original’s address answers', () => {
+test('a running copy elsewhere explains why the superseded original’s address responds', () => {
   const w = world().copy({ node: 'pve2' }).dies('pve1').plug('pve1').answers('dns', 'ok');
   assert.equal(why(w), null);
 });
 
-test('a container on another node may answer', () => {
+test('a responding guest on another node does not prevent the fence', () => {
   assert.equal(why(dead().has({ name: 'web', vmid: 102 }, 'pve2')), null);
 });
 
-test('a fence that has failed in three runs is tried again ever more rarely', () => {
+test('a fence that has failed in three runs is retried with growing delays', () => {
   const after = (failed: number, ms: number): string | null =>
     fenceBackoffReason(
       { fenced: { 'home/pve1': { at: NOW, othersOnline: [], failed } }, lastSeenOnline: {} },
@@ -133,12 +137,12 @@ test('a fence that has failed in three runs is tried again ever more rarely', ()
   assert.equal(after(3, MINUTE), 'its fence has failed in 3 runs; ProxWarden tries it again in 1 min');
   assert.equal(after(3, 2 * MINUTE), null);
   assert.notEqual(after(4, 3 * MINUTE), null);
-  assert.notEqual(after(50, 14 * MINUTE), null, 'and never more rarely than');
-  assert.equal(after(50, 15 * MINUTE), null, 'every quarter of an hour');
-  assert.equal(after(3, -MINUTE), null, 'a clock that was set back makes nobody wait');
+  assert.notEqual(after(50, 14 * MINUTE), null, 'the delay grows to 15 minutes');
+  assert.equal(after(50, 15 * MINUTE), null, 'the delay never exceeds 15 minutes');
+  assert.equal(after(3, -MINUTE), null, 'no delay after the clock was set back');
 });
 
-test('another outage is another matter, and so is a fence that worked', () => {
+test('the retry delay does not apply to a new outage, or after a successful fence', () => {
   const fenced = { 'home/pve1': { at: NOW, othersOnline: [], failed: 9 } };
   assert.equal(
     fenceBackoffReason({ fenced, lastSeenOnline: { 'home/pve1': NOW + 1 } }, 'home/pve1', NOW + MINUTE),

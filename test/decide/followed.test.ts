@@ -17,7 +17,7 @@ function left(change: (w: World) => void = () => undefined) {
   return { w, dns, inventory: { guests } };
 }
 
-test('what the lines say is known without a state: the copy, and the original that it took over from', () => {
+test('the lineage lines identify the copy and its original without a state', () => {
   const { w, inventory } = left();
   const [guest, second] = trackedGuests(inventory, w.observation, w.state);
   assert.equal(second, undefined);
@@ -27,7 +27,7 @@ test('what the lines say is known without a state: the copy, and the original th
   );
 });
 
-test('an entry that the inventory names is not followed, unless it is off', () => {
+test('a guest in the inventory is not followed unless its mode is off', () => {
   const { w, dns, inventory } = left();
   assert.ok(dns !== undefined);
   const named = (mode: 'protect' | 'observe' | 'off') =>
@@ -39,7 +39,7 @@ test('an entry that the inventory names is not followed, unless it is off', () =
   );
 });
 
-test('forgotten is what there was then; a later copy is followed again', () => {
+test('forgetting a guest covers its present copies, but a later copy is followed again', () => {
   const { w, inventory } = left();
   const said = (epoch: number) =>
     trackedGuests(inventory, w.observation, { ...w.state, forgotten: { dns: { at: 0, epoch } } }).length;
@@ -62,7 +62,7 @@ test('only MAC addresses make a guest on the original’s vmid the original', ()
   );
 });
 
-test('of what is gone from its cluster, too, nothing is left to follow', () => {
+test('a guest that is also gone from its cluster is not followed', () => {
   const { w, dns, inventory } = left();
   const known = { ...w.state, followed: { dns } };
   assert.deepEqual(vanishedGuests(inventory, w.observation, known), []);

@@ -9,7 +9,7 @@ test('a failover that is due passes every gate', () => {
   assert.equal(decision.kind, 'failover');
 });
 
-/** Gates for actions that nobody asked for. A person's request passes them. */
+/** Gates for automatic actions. A manual request passes them. */
 const automatic: readonly (readonly [string, string, RegExp, (w: World) => World])[] = [
   ['auto is false', 'auto', /does not allow/, (w) => w.entry('dns', { failover: { auto: false } })],
   [
@@ -19,7 +19,7 @@ const automatic: readonly (readonly [string, string, RegExp, (w: World) => World
     (w) => w.record('dns', { error: { at: NOW, reason: 'it broke', operation: 'op-1' } }),
   ],
   [
-    'within the cooldown, on the cluster’s word alone',
+    'within the cooldown, with only the proof unreachable',
     'cooldown',
     /59 min ago/,
     (w) => onItsWord(w).record('dns', { lastFailoverAt: NOW - HOUR + MINUTE }),
@@ -63,7 +63,7 @@ const automatic: readonly (readonly [string, string, RegExp, (w: World) => World
   ['two of three nodes are down', 'nodes', /2 of 3 nodes are down/, (w) => w.dies('pve3')],
 ];
 
-/** No fence says that the dead node is off, and the inventory accepts the cluster's word (P1). */
+/** No fence reports the failed node off, and the inventory accepts the proof "unreachable". */
 function onItsWord(w: World): World {
   w.view.fences.length = 0;
   return w.entry('dns', { failover: { proof: 'offline-accepted' } });
@@ -82,11 +82,11 @@ for (const [what, gate, evidence, change] of automatic) {
     assert.match(decision.why, evidence);
     assert.notEqual(decision.gates.find((g) => g.gate === gate)?.flip, null);
   });
-  test(`by hand, it is no obstacle: ${what}`, () =>
+  test(`does not block a manual failover: ${what}`, () =>
     assert.equal(change(dueWorld()).decides('dns', { mode: 'by-hand' }).kind, 'failover'));
 }
 
-/** Gates for everybody. */
+/** Gates for both automatic and manual actions. */
 const safety: readonly (readonly [string, string, RegExp, (w: World) => World])[] = [
   [
     'two copies of one epoch',
@@ -125,14 +125,14 @@ const safety: readonly (readonly [string, string, RegExp, (w: World) => World])[
 ];
 for (const [what, gate, evidence, change] of safety)
   for (const request of [undefined, { mode: 'by-hand' } as const])
-    test(`blocked by ${gate}, ${request === undefined ? 'automatic' : 'by hand'}: ${what}`, () => {
+    test(`blocked by ${gate}, ${request === undefined ? ’automatic’ : ’manual’}: ${what}`, () => {
       const decision = change(dueWorld()).decides('dns', request);
       assert.equal(decision.kind, 'blocked');
       assert.ok(failedGates(decision).includes(gate), failedGates(decision).join());
       assert.match(decision.gates.find((g) => g.gate === gate)?.evidence ?? '', evidence);
     });
 
-test('without quorum nothing is done by hand either', () => {
+test('a manual failover is also blocked without quorum', () => {
   const w = dueWorld().but((x) => {
     x.view.via = null;
     x.view.quorate = false;
@@ -142,7 +142,7 @@ test('without quorum nothing is done by hand either', () => {
   assert.ok(failedGates(decision).includes('quorum'));
 });
 
-test('where no endpoint lets us in, quorum is not what is to be restored', () => {
+test('does not advise restoring quorum if every endpoint denies access', () => {
   const shut = (failure: 'tls' | 'auth' | 'network', nodes: number): string => {
     const w = dueWorld().but((x) => {
       x.view.via = null;
@@ -162,7 +162,7 @@ test('where no endpoint lets us in, quorum is not what is to be restored', () =>
   assert.match(shut('tls', 1), /^restore quorum, or make/);
 });
 
-test('a backup that holds the lock is waited for, for an hour; the lock of one that was cut is a person’s to take away', () => {
+test('waits up to an hour for a backup that holds the lock, and leaves the lock of an interrupted one to an operator', () => {
   for (const [cut, minutes, kind, why] of [
     [false, 59, 'wait', /a backup of CT 101 on pve1 is being made/],
     [false, 61, 'blocked', /a backup of CT 101 on pve1 is being made/],
@@ -180,7 +180,7 @@ test('a backup that holds the lock is waited for, for an hour; the lock of one t
   }
 });
 
-test('a lock on a living node blocks, on a dead one it does not matter', () => {
+test('a lock blocks on an online node, but not on a failed one', () => {
   const locked = world().answers('dns', 'refused').failed().changeDetail('pve1', 101, { lock: 'backup' });
   assert.deepEqual(failedGates(locked.decides()), ['lock']);
   assert.deepEqual(failedGates(locked.decides('dns', { mode: 'planned' })), ['lock']);
@@ -192,12 +192,12 @@ test('a lock on a living node blocks, on a dead one it does not matter', () => {
   );
 });
 
-test('a cooldown that is over, and limits of an hour ago, hold nothing back', () => {
+test('an expired cooldown and failovers of an hour ago do not block', () => {
   const w = hour(dueWorld(), [60, 61, 62, 63, 64, 65]).record('dns', { lastFailoverAt: NOW - HOUR });
   assert.equal(w.decides().kind, 'failover');
 });
 
-test('of a living node the cooldown holds, and each container counts for itself', () => {
+test('on an online node the cooldown applies, and each guest counts separately', () => {
   const alive = () => world().answers('dns', 'refused').failed().record('dns', { restartedAt: 1 });
   assert.equal(alive().decides().kind, 'failover');
   assert.deepEqual(
@@ -211,7 +211,7 @@ test('of a living node the cooldown holds, and each container counts for itself'
   assert.deepEqual(failedGates(hour(alive(), [1, 2, 3, 4, 5, 6]).decides()), ['limits']);
 });
 
-test('limits count what this run has decided already, and the first by priority go first', () => {
+test('limits count the decisions of this run, in order of priority', () => {
   const w = onItsWord(dueWorld());
   Object.assign(w.limits, { failoversPerRun: 2, failoversPerHour: 6 });
   for (const [name, vmid, priority] of [
@@ -228,7 +228,7 @@ test('limits count what this run has decided already, and the first by priority 
   );
 });
 
-test('the hour’s limit counts them, too', () => {
+test('the hourly limit also counts the decisions of this run', () => {
   const w = hour(onItsWord(dueWorld()), [1, 2, 3, 4, 5]);
   w.has({ name: 'web', vmid: 102, priority: 1, failover: { proof: 'offline-accepted' } })
     .answers('web', 'silent')
@@ -240,7 +240,7 @@ test('the hour’s limit counts them, too', () => {
   );
 });
 
-test('views that disagree: nothing is done, and by hand nothing either', () => {
+test('views that disagree block automatic and manual failovers', () => {
   const w = dueWorld().but((x) => void Object.assign(x.view.endpoints[2] ?? {}, { online: ['pve3'] }));
   assert.equal(w.decides().kind, 'wait');
   const byHand = w.decides('dns', { mode: 'by-hand' });
@@ -248,14 +248,14 @@ test('views that disagree: nothing is done, and by hand nothing either', () => {
   assert.match(byHand.why, /the views of cluster home disagree/);
 });
 
-test('what was left to a person while its node lived does not keep a dead node’s container down', () => {
+test('an error state from when the node was online does not block the failover after the node fails', () => {
   const error = { at: NOW, reason: 'its check may be wrong', operation: 'op-1', whileAlive: true } as const;
   assert.equal(dueWorld().record('dns', { error }).decides().kind, 'failover');
   const alive = world().failed().answers('dns', 'refused').record('dns', { error, restartedAt: NOW });
   assert.deepEqual(failedGates(alive.decides()), ['error']);
 });
 
-test('failovers that came to nothing are repeated, with growing pauses', () => {
+test('failed failovers are retried with growing delays', () => {
   const after = (times: number, at: number) => dueWorld().record('dns', { undone: { times, at } }).decides();
   assert.equal(after(2, NOW).kind, 'failover');
   const waits = after(4, NOW - MINUTE);
@@ -264,16 +264,16 @@ test('failovers that came to nothing are repeated, with growing pauses', () => {
   assert.equal(after(4, NOW - 4 * MINUTE).kind, 'failover');
 });
 
-test('one that lives and answers, but not as its check wants, is not moved for that', () => {
+test('a guest is not moved because it responds differently than its check expects', () => {
   const w = world().failed().answers('dns', 'refused').record('dns', { restartedAt: NOW });
   assert.equal(w.decides().kind, 'failover');
   for (const probe of w.observation.probes['dns'] ?? []) Object.assign(probe, { said: 'other' });
   assert.deepEqual(failedGates(w.decides()), ['answers']);
   for (const probe of w.observation.probes['dns'] ?? []) Object.assign(probe, { said: 'failure' });
-  assert.equal(w.decides().kind, 'failover', 'one that says itself that it fails is');
+  assert.equal(w.decides().kind, 'failover', 'a guest that reports its own failure is moved');
 });
 
-/** Ten containers of pve1, which is dead; each has been moved half an hour ago. */
+/** Ten guests of pve1, which has failed; each was moved half an hour ago. */
 function tenOf(w: World): World {
   for (let index = 1; index < 10; index += 1) {
     const name = `app-${index}`;
@@ -288,10 +288,10 @@ function tenOf(w: World): World {
 
 const moved = (w: World): number => w.decisions().filter(({ kind }) => kind === 'failover').length;
 
-test('all containers of a node that is off count as one, and no cooldown holds them', () => {
+test('all guests of a fenced node count as one failover, without a cooldown', () => {
   const w = tenOf(dueWorld());
   assert.equal(moved(w), 10);
-  // Ten containers of another node that was off, and four that were moved one by one.
+  // Ten guests of another node that was off, and four that were moved individually.
   const at = NOW - 20 * MINUTE;
   w.state.failovers = [...Array.from({ length: 10 }, () => at), NOW - 1, NOW - 2, NOW - 3, NOW - 4];
   w.state.failoversOff = Array.from({ length: 10 }, (_, n) => ({
@@ -309,13 +309,13 @@ test('all containers of a node that is off count as one, and no cooldown holds t
   assert.equal(moved(w), 10);
 });
 
-test('the same when a fence is still to switch the node off', () => {
+test('guests also count as one failover if their node is about to be fenced', () => {
   const w = tenOf(dueWorld());
   w.view.fences.length = 0;
   assert.equal(moved(w.reads('pve1', 'on')), 10);
 });
 
-test('on the cluster’s word alone they count one by one', () => {
+test('guests count individually if their node is only unreachable', () => {
   const w = tenOf(dueWorld());
   w.view.fences.length = 0;
   for (const name of Object.keys(w.guests))
@@ -323,7 +323,7 @@ test('on the cluster’s word alone they count one by one', () => {
   assert.equal(moved(w), 3);
 });
 
-test('a node that is off lifts no limit of the day', () => {
+test('the daily limit also applies to the guests of a fenced node', () => {
   const w = tenOf(dueWorld()).record('dns', { autoFailovers: [NOW - 2 * HOUR, NOW - HOUR] });
   assert.deepEqual(failedGates(w.decides()), ['flapping']);
 });

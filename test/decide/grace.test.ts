@@ -1,5 +1,5 @@
 /**
- * Tests the grace: with looks every ten seconds, three failures take only half a minute, and short trouble must not lead to any
+ * Tests grace periods: with polls every ten seconds, three failures take only half a minute, and a brief fault must not cause an
  * action.
  */
 import assert from 'node:assert/strict';
@@ -13,7 +13,7 @@ const GRACES = { intervalMs: 10_000, serviceGraceMs: 2 * MINUTE, nodeGraceMs: MI
 
 type Seen = 'healthy' | 'failing' | 'stopped' | 'silent';
 
-/** Makes this many looks of each kind, every ten seconds. Returns after how many seconds the container counts as down; null: never. */
+/** Makes this many polls of each kind, ten seconds apart. Returns the seconds until the guest counts as down; null: never. */
 function downAfter(...seen: readonly (readonly [Seen, number])[]): number | null {
   const { downAt } = looks(seen);
   return downAt === null ? null : downAt / 1000;
@@ -38,26 +38,26 @@ function looks(seen: readonly (readonly [Seen, number])[]): {
   return { record, downAt };
 }
 
-test('a service gets two minutes, a silent node one', () => {
+test('a service gets two minutes of grace, and an unresponsive node one', () => {
   assert.equal(downAfter(['failing', 30]), 120);
   assert.equal(downAfter(['silent', 30]), 60);
 });
 
-test('what passes within that time is nothing', () => {
+test('a failure that ends within the grace period is ignored', () => {
   assert.equal(downAfter(['failing', 11], ['healthy', 1], ['failing', 11]), null);
   assert.equal(downAfter(['silent', 5], ['healthy', 1], ['silent', 5]), null);
 });
 
-test('a service that failed long before its node fell silent does not shorten the node’s time', () => {
-  // Twenty seconds of this time are the cluster’s, which notices the node's death late.
+test('a service that failed long before its node does not shorten the node’s grace period', () => {
+  // The cluster takes twenty seconds of this time to notice the node's failure.
   assert.equal(downAfter(['failing', 10], ['silent', 30]), 100 + 40);
 });
 
-test('one that is started after its backup has the whole time to come up', () => {
+test('a guest that is started after its backup gets the full grace period', () => {
   assert.equal(downAfter(['stopped', 11], ['failing', 30]), 110 + 120);
 });
 
-test('a node that comes and goes is given up when it could have booted and started its services', () => {
+test('a flapping node counts as down once it has had time to boot and start its services', () => {
   const flapping = Array.from({ length: 20 }, () => [
     ['silent', 4] as const,
     ['failing', 11] as const,
@@ -66,13 +66,13 @@ test('a node that comes and goes is given up when it could have booted and start
   assert.equal(downAfter(...flapping), (1 + 15 + 2) * 60);
 });
 
-test('it has recovered when it has answered for a minute', () => {
+test('a guest has recovered after passing its checks for a minute', () => {
   const down = [['failing', 30]] as const;
   assert.equal(looks([...down, ['healthy', 5]]).record.down, true);
   assert.equal(looks([...down, ['healthy', 7]]).record.down, false);
 });
 
-test('a copy begins anew, whatever the one before it has done', () => {
+test('a new copy starts with a fresh grace period', () => {
   const { record } = looks([['failing', 30]]);
   const moved = { ...record, failures: 0, successes: 0 };
   const next = updateCounts(moved, { kind: 'unhealthy', reason: '' }, containerOf(GRACES), NOW + 10 * MINUTE);
@@ -87,7 +87,7 @@ const silent = (seconds: number): World =>
     .failed()
     .record('dns', { streak: { kind: 'silent', since: NOW - seconds * 1000 } });
 
-test('until then the decision is to wait, and says for how long', () => {
+test('the decision during the grace period is to wait, and gives the time left', () => {
   const early = silent(20).decides();
   assert.equal(early.kind, 'wait');
   assert.match(early.why, /^grace: pve1 gets another 35 s to come back by itself \(nodeGrace\)$/);
@@ -95,15 +95,15 @@ test('until then the decision is to wait, and says for how long', () => {
   assert.equal(silent(60).decides().kind, 'failover');
 });
 
-test('a node that is read back as off does not come back by itself', () => {
+test('a node that is read back as off gets no grace period', () => {
   assert.equal(silent(20).reads('pve1', 'off').decides().kind, 'failover');
 });
 
-test('a person who asks for the failover does not wait', () => {
+test('a manual failover does not wait for the grace period', () => {
   assert.equal(silent(20).decides('dns', { mode: 'by-hand' }).kind, 'failover');
 });
 
-test('what has just been started is neither restarted nor moved for what it did not answer before', () => {
+test('a guest that has just started is not restarted or moved for earlier failures', () => {
   const started = world().failed().answers('dns', 'refused');
   for (const guest of started.view.guests) guest.status = 'stopped';
   assert.match(started.decides().why, /CT 101 has just been started/);

@@ -28,7 +28,7 @@ function said(config: Readonly<Record<string, string>>, there: Partial<RestoreTa
     .join('; ');
 }
 
-test('a node whose QEMU is too old, or has dropped an old machine type, is known beforehand', () => {
+test('predicts that a node’s QEMU is too old for a machine type, or has dropped it', () => {
   const lacks = (machine: string, machines: readonly string[] | null): boolean =>
     said({ machine }, { machines }) !== '';
   for (const [machine, here, there] of [
@@ -49,7 +49,7 @@ test('a node whose QEMU is too old, or has dropped an old machine type, is known
     );
 });
 
-test('a processor that lacks what the CPU type needs is known beforehand', () => {
+test('predicts that a processor lacks flags that the CPU type needs', () => {
   const lacks = (config: Readonly<Record<string, string>>): string => said(config, { flags: FLAGS });
   assert.equal(lacks({ cpu: 'x86-64-v3' }), '');
   assert.match(lacks({ cpu: 'x86-64-v4,flags=+aes' }), /^its processor lacks avx512f, .* x86-64-v4 needs$/);

@@ -13,16 +13,16 @@ function home(w: World, patch: Parameters<typeof containerOf>[0] = {}) {
   return homeOf(guest, copiesOf(guest, w.observation, undefined), w.observation);
 }
 
-test('home is the node of the original, as long as it is there', () => {
+test('the home node is the node of the original while that exists', () => {
   assert.deepEqual(home(world()), PVE1);
   assert.deepEqual(home(world().copy()), PVE1);
 });
 
-test('what the inventory says is home comes first', () => {
+test('a home node in the inventory takes precedence', () => {
   assert.deepEqual(home(world().copy(), { home: 'pve3' }), { cluster: 'home', node: 'pve3' });
 });
 
-test('an original that has been removed is known from the line of the copy that took over from it', () => {
+test('the node of a deleted original is known from the lineage line of its successor', () => {
   const removed = world()
     .copy()
     .but((w) => {
@@ -31,7 +31,7 @@ test('an original that has been removed is known from the line of the copy that 
   assert.deepEqual(home(removed), PVE1);
 });
 
-test('when that copy is gone, too, nothing says where home is', () => {
+test('the home node is unknown if the successor is deleted too', () => {
   const later = world()
     .copy()
     .but((w) => {
@@ -43,7 +43,7 @@ test('when that copy is gone, too, nothing says where home is', () => {
   assert.equal(home(later), null);
 });
 
-test('only what answers, or was stopped on purpose, goes home', () => {
+test('only a guest that is healthy or was stopped manually is failed back', () => {
   const wanted = (kind: Verdict['kind']): boolean =>
     failbackHealthGate(containerOf(), { kind, reason: 'so' }, PVE1).ok;
   assert.deepEqual(

@@ -40,7 +40,7 @@ test('without lineage lines the guest with the inventory’s vmid is current, wh
   assert.equal(of(moved).current, 'pve3/101@0');
 });
 
-test('a container that is nowhere has no current incarnation', () => {
+test('a guest that is not in the cluster has no current copy', () => {
   const w = world().but((x) => {
     x.view.guests = [];
   });
@@ -55,7 +55,7 @@ test('a virtual machine is protected as a container is', () => {
   assert.equal(current?.type, 'qemu');
 });
 
-test('the cluster’s word says what it is now, while the node of what it was answers', () => {
+test('follows a change of guest type only while the previous node responds', () => {
   const w = world().but((x) => {
     x.view.guests = [guestOf('pve2', 101, { type: 'qemu' })];
     x.state.containers['dns'] = {
@@ -73,7 +73,7 @@ test('the cluster’s word says what it is now, while the node of what it was an
   );
 });
 
-test('a virtual machine that has got the vmid of a container’s deleted original is somebody else’s', () => {
+test('a VM that has reused the vmid of a container’s deleted original is unrelated', () => {
   const w = world()
     .copy()
     .but((x) => {
@@ -86,7 +86,7 @@ test('a virtual machine that has got the vmid of a container’s deleted origina
   assert.deepEqual(of(w).superseded, []);
 });
 
-test('a virtual machine under a vmid that is kept for copies of a container is none, also on a dead node', () => {
+test('a VM with a vmid reserved for a container’s copies is not a copy, even on a failed node', () => {
   const w = world().but((x) => {
     x.view.guests.push(guestOf('pve2', 1_000_101, { type: 'qemu' }));
   });
@@ -121,7 +121,7 @@ test('an unstarted leftover of a lower epoch is superseded, not pending', () => 
   assert.deepEqual(of(w).pending, []);
 });
 
-test('a line found under another vmid is somebody’s restore of our copy, and not ours', () => {
+test('a lineage line under another vmid marks a manual restore, not a copy', () => {
   const w = world().but((x) => {
     x.runs('pve3', 555, { tags: [PROXWARDEN_TAG] });
     x.view.lineages.push({ node: 'pve3', vmid: 555, line: lineOf() });
@@ -137,7 +137,7 @@ test('a line of another cluster is not ours', () => {
   assert.deepEqual(of(w), ONLY_ORIGINAL);
 });
 
-test('a migrated copy is the current copy on its new node, before its line says so', () => {
+test('a migrated copy is current on its new node before its line is updated', () => {
   const w = world().but((x) => {
     x.runs('pve3', 1_000_101, { tags: [PROXWARDEN_TAG] });
     x.view.lineages.push({ node: 'pve3', vmid: 1_000_101, line: lineOf() });
@@ -159,7 +159,7 @@ test('two copies of one epoch are a problem', () => {
   assert.match(of(w).problems.join(), /two copies of dns have the epoch 1/);
 });
 
-test('the inventory says another vmid than the lineage: drift, and that other guest is not ours', () => {
+test('a vmid in the inventory that differs from the lineage is drift, and that guest is not a copy', () => {
   const w = world().copy().runs('pve3', 150);
   w.entry('dns', { vmid: 150 });
   const seen = of(w);
@@ -168,7 +168,7 @@ test('the inventory says another vmid than the lineage: drift, and that other gu
   assert.deepEqual(seen.superseded, []);
 });
 
-test('the lineage no longer names the original, but the copy’s vmid is of another pool: drift', () => {
+test('a copy with a vmid of another pool is drift, even if the lineage no longer names the original', () => {
   const w = world()
     .copy({ epoch: 2, supersedes: 'pve2/1000101@1' })
     .runs('pve3', 150)
@@ -176,7 +176,7 @@ test('the lineage no longer names the original, but the copy’s vmid is of anot
   assert.match(of(w).problems.join(), /says that dns is CT 150, the notes of its copies say CT 2000101/);
 });
 
-test('the original and the first copy have been cleaned up: no drift', () => {
+test('deleting the original and the first copy causes no drift', () => {
   const w = world()
     .copy({ epoch: 2 })
     .but((x) => {
@@ -185,7 +185,7 @@ test('the original and the first copy have been cleaned up: no drift', () => {
   assert.deepEqual(of(w), { current: 'pve2/2000101@2', superseded: [], pending: [], problems: [] });
 });
 
-test('a container that was renamed after its failover is drift', () => {
+test('a guest that was renamed after its failover is drift', () => {
   const w = world()
     .copy()
     .but((x) => {
@@ -194,7 +194,7 @@ test('a container that was renamed after its failover is drift', () => {
   assert.match(of(w, 'resolver').problems.join(), /CT 101 has been taken over by dns/);
 });
 
-test('renamed, and its lineage no longer names the original: its copy on our vmids is drift all the same', () => {
+test('a renamed guest’s copy on our vmids is drift, even if the lineage no longer names the original', () => {
   const w = world()
     .copy({ epoch: 2 })
     .but((x) => {
@@ -203,7 +203,7 @@ test('renamed, and its lineage no longer names the original: its copy on our vmi
   assert.match(of(w, 'resolver').problems.join(), /CT 2000101 on pve2, .* is a copy of dns/);
 });
 
-test('a copy whose node is dead is current by what the state knows', () => {
+test('the state identifies the current copy on a failed node', () => {
   assert.deepEqual(of(world().copy().dies('pve2')), FAILED_OVER);
 });
 
@@ -217,7 +217,7 @@ test('a copy that the state knows and the cluster does not is a problem', () => 
   assert.match(of(w).problems.join(), /the state knows dns as CT 1000101 on pve2, and the cluster does not/);
 });
 
-test('with an empty state, a copy on a dead node may be a later one', () => {
+test('with an empty state, a copy on a failed node may be a later one', () => {
   const w = world()
     .copy()
     .dies('pve2')
@@ -227,7 +227,7 @@ test('with an empty state, a copy on a dead node may be a later one', () => {
   assert.match(of(w).problems.join(), /CT 1000101 on pve2 may be a later copy of dns/);
 });
 
-test('it may be so, too, when the list has dropped its tag after five minutes', () => {
+test('a guest on a failed node may be a later copy even after the list has dropped its tag', () => {
   const w = world()
     .copy()
     .dies('pve2')
@@ -238,7 +238,7 @@ test('it may be so, too, when the list has dropped its tag after five minutes', 
   assert.match(of(w).problems.join(), /CT 1000101 on pve2 may be a later copy of dns/);
 });
 
-test('a later copy on a dead node is a problem although an earlier one can be read', () => {
+test('a later copy on a failed node is a problem although an earlier one can be read', () => {
   const w = world()
     .copy({}, 'stopped')
     .copy({ epoch: 2, node: 'pve3' })
@@ -250,7 +250,7 @@ test('a later copy on a dead node is a problem although an earlier one can be re
   assert.match(of(w).problems.join(), /CT 2000101 on pve3 may be a later copy of dns/);
 });
 
-test('an earlier copy on a dead node is no problem beside a later one', () => {
+test('an earlier copy on a failed node is not a problem if there is a later one', () => {
   const w = world().copy({}, 'stopped').copy({ epoch: 2, node: 'pve3' }).dies('pve2').forgets('pve2');
   assert.deepEqual(of(w).problems, []);
 });
@@ -279,16 +279,16 @@ const unlined: readonly (readonly [string, RegExp, () => World])[] = [
     () => world().runs('pve3', 1_000_101, {}, { macs: [], lock: 'create', status: 'stopped' }),
   ],
   [
-    'with a line of before the cluster was renamed',
+    'with a line from before the cluster was renamed',
     /its notes do not say what it is/,
     () => world().copy({ cluster: 'house' }, 'running', false),
   ],
 ];
 for (const [what, why, make] of unlined)
-  test(`a guest on a vmid of the pool ${what}: perhaps a copy, so it is a problem`, () =>
+  test(`a guest on a vmid of the pool ${what} may be a copy, and is reported`, () =>
     assert.match(of(make()).problems.join('; '), why));
 
-test('with two vmids in turn, the one that the next epoch takes may be later', () => {
+test('with two alternating vmids, the one for the next epoch may hold a later copy', () => {
   const two = { failover: { vmids: [1_000_101, 2_000_101] } };
   const base = () => world().entry('dns', two).copy({ epoch: 2, node: 'pve3', supersedes: 'pve2/2000101@1' });
   const later = base().but((x) => x.view.guests.push(guestOf('pve1', 1_000_101)));
@@ -300,7 +300,7 @@ test('with two vmids in turn, the one that the next epoch takes may be later', (
   assert.deepEqual(of(older).problems, []);
 });
 
-test('keys come back as they were written, and nothing else is one', () => {
+test('copy keys round-trip, and other text is rejected', () => {
   fc.assert(
     fc.property(
       fc.stringMatching(/^[a-z][a-z0-9-]{0,20}$/),
@@ -340,7 +340,7 @@ test('epochs take the vmids in turn, those of the list first', () => {
   );
 });
 
-test('what the state caches is never preferred to a later epoch in the cluster', () => {
+test('the cached copy is never preferred to a later epoch in the cluster', () => {
   const w = world()
     .copy()
     .copy({ epoch: 2, node: 'pve3' })
@@ -348,7 +348,7 @@ test('what the state caches is never preferred to a later epoch in the cluster',
   assert.equal(of(w).current, 'pve3/2000101@2');
 });
 
-test('the cached original never stands in for anything', () => {
+test('a cached original is never used as a fallback', () => {
   const w = world().but((x) => {
     x.view.guests = [];
     x.record('dns', { current: copyOf() });
@@ -356,7 +356,7 @@ test('the cached original never stands in for anything', () => {
   assert.equal(of(w).current, null);
 });
 
-test('a copy that an operation could not take away counts as pending as long as its cluster lists it', () => {
+test('a copy that an operation could not delete is pending while its cluster lists it', () => {
   const attempt = copyOf({ node: 'pve3', vmid: 1_000_101, epoch: 1, phase: 'restored' });
   const left = world().but((w) => {
     w.view.guests = [...w.view.guests, guestOf('pve3', 1_000_101, { status: 'unknown' })];

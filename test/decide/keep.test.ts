@@ -5,7 +5,7 @@ import { backupOf, containerOf, HOUR, copyOf, MAC, NOW } from './parts.ts';
 
 const rules = { guest: containerOf(), current: copyOf(), macs: [MAC] };
 
-test('what is kept is the newest sound backup from before the outage, however old it is', () => {
+test('keeps the newest sound backup from before the outage, whatever its age', () => {
   const [during, failed, last, older] = [
     backupOf({ minutes: 60 }),
     backupOf({ minutes: 180, verification: 'failed' }),
@@ -16,7 +16,7 @@ test('what is kept is the newest sound backup from before the outage, however ol
   assert.equal(lastBackupBefore(NOW - 2 * HOUR, [during, failed], rules), null);
 });
 
-test('it is needed until the service has answered for a day and has been backed up since', () => {
+test('the backup is kept until the service has been healthy for a day and has a newer backup', () => {
   const next = backupOf({ minutes: 60 });
   assert.ok(isRecoveredAndBackedUp({ mendedAt: NOW - 24 * HOUR }, next, NOW));
   assert.ok(!isRecoveredAndBackedUp({ mendedAt: NOW - 23 * HOUR }, next, NOW));

@@ -1,4 +1,4 @@
-/** Tests a copy that a failover has restored and kept, since its original was back before the start. */
+/** Tests a copy that a failover restored and kept, because its original recovered before the start. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { whyNoLongerReusable } from '../../lib/decide/copies/reusable.ts';
@@ -29,7 +29,7 @@ function starting(w: World, copy: Copy): string {
 
 const stopped = (): World => world().stops('pve1', 101).answers('dns', 'silent');
 
-test('it never keeps its original from starting, whatever becomes of its own node', () => {
+test('a kept copy never blocks the start of its original, even if its node fails', () => {
   assert.equal(starting(kept(stopped(), false), ORIGINAL), '');
   const w = kept(stopped());
   assert.equal(starting(w, ORIGINAL), '');
@@ -37,7 +37,7 @@ test('it never keeps its original from starting, whatever becomes of its own nod
   assert.equal(starting(w, ORIGINAL), '');
 });
 
-test('one that somebody has started does', () => {
+test('a kept copy that was started blocks the start of its original', () => {
   const w = kept(stopped());
   w.changeDetail('pve2', 1_000_101, { status: 'running' });
   assert.match(starting(w, ORIGINAL), /CT 1000101 is running there/);
@@ -46,7 +46,7 @@ test('one that somebody has started does', () => {
   assert.match(starting(listed, ORIGINAL), /CT 1000101 on pve2 is probably off/);
 });
 
-test('a later copy starts only when it is proven to be off', () => {
+test('a later copy starts only when the kept copy is proven to be off', () => {
   const later = at('pve3/2000101@2', { phase: 'restored' });
   const w = kept(stopped()).copy({ epoch: 2, node: 'pve3', phase: 'restored' }, 'stopped', false);
   assert.equal(starting(w, later), '');
@@ -57,7 +57,7 @@ test('a later copy starts only when it is proven to be off', () => {
 
 const dead = (): World => world().dies('pve1').reads('pve1', 'off').failed();
 
-test('the next failover takes it over where it would restore the same backup', () => {
+test('the next failover reuses a kept copy of the same backup', () => {
   const w = kept(dead());
   w.observation.backups.splice(0, 1, backupOf({ volid: lineOf().source }));
   const { action, why } = w.decides();
@@ -66,12 +66,12 @@ test('the next failover takes it over where it would restore the same backup', (
   assert.match(why, /CT 1000101 holds that backup already/);
 });
 
-test('what another runner has kept stays that runner’s: the next copy gets another vmid', () => {
+test('a copy that another host has kept is not reused, and the next copy gets another vmid', () => {
   const { action } = kept(dead(), false).decides();
   assert.deepEqual([action?.kept, action?.vmid, action?.epoch], [undefined, 2_000_101, 2]);
 });
 
-test('it goes when the container answers, a later copy has taken over, or there is a newer backup', () => {
+test('a kept copy is deleted once the guest is healthy, a later copy has taken over, or there is a newer backup', () => {
   const unhealthy = { kind: 'unhealthy', reason: '' } as const;
   const own = backupOf({ volid: KEPT.source ?? '', at: NOW - 60 * MINUTE });
   const why = (

@@ -1,4 +1,4 @@
-/** Tests when ProxWarden may make the last of two nodes writable, and when only a person may. */
+/** Tests when ProxWarden may lower the votes of the last of two nodes, and when only an operator may. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
@@ -46,21 +46,21 @@ function why(
   return not === null ? null : not.why;
 }
 
-test('it was there when the cluster last had quorum, and has run since', () => {
+test('may lower the votes of a node that was in the last quorum and has run since', () => {
   assert.equal(why(), null);
   assert.equal(why({}, { quorum: { at: NOW, booted: { pve2: BOOTED } } }), null);
 });
 
 const REFUSED: readonly (readonly [string, Parameters<typeof why>, RegExp])[] = [
-  ['it has booted since', [{ bootedAt: NOW - MINUTE }], /it has booted since/],
+  ['the node has booted since', [{ bootedAt: NOW - MINUTE }], /it has booted since/],
   [
-    'the other one went on alone',
+    'the other node continued alone',
     [{}, { quorum: { at: NOW - MINUTE, booted: { pve1: BOOTED } } }],
     /it was not there when the cluster last had quorum/,
   ],
-  ['a lost state', [{}, { quorum: null }], /nobody has seen it with quorum/],
+  ['the state is lost', [{}, { quorum: null }], /nobody has seen it with quorum/],
   [
-    'no run has come for an hour',
+    'there was no run for an hour',
     [{}, { quorum: { at: NOW - HOUR, booted: { pve2: BOOTED } } }],
     /nobody has watched it since 1 h ago/,
   ],
@@ -69,24 +69,24 @@ const REFUSED: readonly (readonly [string, Parameters<typeof why>, RegExp])[] = 
     [{}, { quorum: { at: NOW + HOUR, booted: { pve2: BOOTED } } }],
     /nobody has watched it since/,
   ],
-  ['a QDevice that is gone', [{ device: 'silent' }], /the QDevice does not vote either/],
-  ['a QDevice that it does not hear', [{ device: 'unheard' }], /corosync-qdevice has ended/],
-  ['one with two votes', [{ votes: 3 }], /not one vote each/],
+  ['the QDevice does not respond', [{ device: 'silent' }], /the QDevice does not vote either/],
+  ['corosync-qdevice is not running', [{ device: 'unheard' }], /corosync-qdevice has ended/],
+  ['a node has two votes', [{ votes: 3 }], /not one vote each/],
   [
-    'the runner is one of them',
+    'the ProxWarden host is one of the nodes',
     [{}, { machine: { addresses: ['10.0.0.11'] } }],
     /this machine is one of the two/,
   ],
   [
-    'the runner is a guest of the one that is left',
+    'the ProxWarden host is a guest of the remaining node',
     [{}, { machine: { macs: ['BC:24:11:00:00:05'] } }],
     /this machine is CT 105 \(watch\) on pve2/,
   ],
 ];
 for (const [name, given, expected] of REFUSED)
-  test(`a person decides: ${name}`, () => assert.match(why(...given) ?? 'null', expected));
+  test(`an operator decides: ${name}`, () => assert.match(why(...given) ?? 'null', expected));
 
-/** pve1 and pve2 are two nodes, and pve1 is silent. Its plug has taken it down before. */
+/** pve1 and pve2 form a two-node cluster, and pve1 does not respond. Its plug has powered it off before. */
 function alone(change: (w: World) => unknown): string | null {
   const w = world().dies('pve1').plug('pve1');
   w.view.leftAlone = { node: 'pve2', other: 'pve1', bootedAt: BOOTED };
@@ -98,25 +98,25 @@ function alone(change: (w: World) => unknown): string | null {
 const untried = (w: World): unknown => (w.state.takesDown = {});
 
 const ALONE: readonly (readonly [string, (w: World) => unknown, RegExp | null])[] = [
-  ['its plug is known to take it down', () => undefined, null],
+  ['the failed node’s plug is rehearsed', () => undefined, null],
   ['there are three votes', (w) => [untried(w), delete w.view.leftAlone], null],
-  ['a person has said that it is off', (w) => untried(w.reads('pve1', 'off', 'manual')), null],
+  ['an operator has confirmed that the failed node is off', (w) => untried(w.reads('pve1', 'off', 'manual')), null],
   [
-    'a person has said so of the other one',
+    'an operator has confirmed the wrong node',
     (w) => untried(w.reads('pve2', 'off', 'manual')),
     /has never been seen/,
   ],
-  ['no person has said so', (w) => untried(w.reads('pve1', 'unknown', 'manual')), /has never been seen/],
-  ['its plug has never been tried', untried, /has never been seen to take it down/],
-  ['it has no plug', (w) => delete w.fences['pve1'], /has no fence that could prove it off/],
+  ['no operator has confirmed it', (w) => untried(w.reads('pve1', 'unknown', 'manual')), /has never been seen/],
+  ['the failed node’s plug was never rehearsed', untried, /has never been seen to take it down/],
+  ['the failed node has no plug', (w) => delete w.fences['pve1'], /has no fence that could prove it off/],
   ['there is no canary', (w) => (w.observation.canaries = []), /no canary vouches/],
   [
-    'the canaries are silent, too',
+    'the canaries do not respond either',
     (w) => (w.observation.canaries = [probeOf('silent'), probeOf('silent')]),
     /only 0 of 2 canaries answer/,
   ],
   [
-    'all canaries are guests of the silent one',
+    'all canaries are guests of the failed node',
     (w) => {
       w.record('dns', { identity: { ...identityOf(), ips: ['10.0.0.53'] } });
       w.observation.canaries = [{ ...probeOf('silent'), address: '10.0.0.53' }];
@@ -124,7 +124,7 @@ const ALONE: readonly (readonly [string, (w: World) => unknown, RegExp | null])[
     /no canary vouches/,
   ],
   [
-    'only the line to the internet is down',
+    'only the internet is down',
     (w) => {
       w.observation.canaries.push(
         probeOf('silent', 'tcp a.example:443'),
@@ -137,7 +137,7 @@ const ALONE: readonly (readonly [string, (w: World) => unknown, RegExp | null])[
   ],
 ];
 for (const [what, change, expected] of ALONE)
-  test(`the last of two nodes ${expected === null ? 'may go on alone' : 'waits'}: ${what}`, () => {
+  test(`the last of two nodes ${expected === null ? ’may continue alone’ : ’waits’}: ${what}`, () => {
     const said = alone(change);
     if (expected === null) assert.equal(said, null);
     else assert.match(said ?? 'nothing is in the way', expected);

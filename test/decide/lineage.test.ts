@@ -50,7 +50,7 @@ const hostile = fc
   )
   .map((parts) => parts.join('\n'));
 
-test('a line comes back as it was written, whatever its values', () => {
+test('a lineage line round-trips with any values', () => {
   fc.assert(
     fc.property(line, (value) => {
       const text = formatLineage(value);
@@ -60,7 +60,7 @@ test('a line comes back as it was written, whatever its values', () => {
   );
 });
 
-test('a description with hostile text around it says what our line says, and nothing else', () => {
+test('hostile text around a lineage line does not change what is parsed', () => {
   fc.assert(
     fc.property(line, hostile, (value, previous) => {
       const description = composeDescription({ sentence: 'a copy.', line: value, previous });
@@ -74,7 +74,7 @@ test('no description makes parseLineage throw', () => {
   fc.assert(fc.property(hostile, (text) => void parseLineage(text)));
 });
 
-test('a retired original, without a line of its own, loses the ones that travelled with its archive', () => {
+test('a retired original loses the lineage lines that it inherited from an archive', () => {
   const description = composeDescription({
     sentence: 'superseded.',
     line: null,
@@ -83,7 +83,7 @@ test('a retired original, without a line of its own, loses the ones that travell
   assert.equal(description, 'ProxWarden: superseded.\n\nmine');
 });
 
-test('composing again replaces our own words and keeps the person’s', () => {
+test('composing again replaces our text and keeps the operator’s', () => {
   const once = composeDescription({ sentence: 'one.', line: lineOf(), previous: 'resolver\n100 %' });
   const twice = composeDescription({ sentence: 'two.', line: lineOf({ phase: 'restored' }), previous: once });
   assert.equal(
@@ -105,19 +105,19 @@ const broken: readonly (readonly [string, string])[] = [
   ['a line in the middle of other text', `see ${good}`],
   ['a missing field', good.replace(/ phase=\w+/, '')],
   ['a field twice', `${good} epoch=2`],
-  ['a phase that is none', good.replace('phase=live', 'phase=running')],
-  ['an epoch that is no number', good.replace('epoch=1', 'epoch=one')],
+  ['an unknown phase', good.replace('phase=live', 'phase=running')],
+  ['a non-numeric epoch', good.replace('epoch=1', 'epoch=one')],
   ['a negative epoch', good.replace('epoch=1', 'epoch=-1')],
   ['a fraction', good.replace('epoch=1', 'epoch=1.5')],
   ['bad percent encoding', good.replace('container=dns', 'container=%zz')],
   ['a word without a value', `${good} foo`],
   ['a line break in a name', good.replace('container=dns', 'container=dns%0A2026-11-22 web: healthy')],
-  ['a name that every object has', good.replace('container=dns', 'container=constructor')],
+  ['a name from Object.prototype', good.replace('container=dns', 'container=constructor')],
   ['an escape sequence', good.replace('node=pve2', 'node=%1b[2Jpve2')],
-  ['a name written backwards', good.replace('container=dns', 'container=%E2%80%AEsnd')],
+  ['a name with a right-to-left override', good.replace('container=dns', 'container=%E2%80%AEsnd')],
 ];
 for (const [what, text] of broken)
-  test(`${what} is no lineage line`, () => assert.equal(parseLineage(text), null));
+  test(`${what} is not a lineage line`, () => assert.equal(parseLineage(text), null));
 
 test('a line is valid only for the cluster and vmid that it names, and before the first start only on its node', () => {
   const place = { cluster: 'home', node: 'pve2', vmid: 1_000_101 };

@@ -15,13 +15,13 @@ function made(zones: Record<string, string>, volid?: string): number {
   return (backupCreatedAt(backup, view, 'pve2') - backup.at) / HOUR;
 }
 
-test('a file is as old as by the clock of the node that made it', () => {
+test('a backup file is dated by the time zone of the node that created it', () => {
   assert.equal(made({ pve1: 'Europe/Helsinki', pve2: 'UTC' }), -2);
   assert.equal(made({ pve1: 'UTC', pve2: 'Europe/Helsinki' }), 2);
   assert.equal(made({ pve1: 'Asia/Kolkata', pve2: 'America/New_York' }), -10.5);
 });
 
-test('it is as listed where there is nothing to correct, or a zone is not known', () => {
+test('the listed time is used if it needs no correction, or a time zone is unknown', () => {
   assert.equal(made({ pve1: 'UTC', pve2: 'UTC' }), 0);
   assert.equal(made({ pve2: 'Europe/Helsinki' }), 0);
   assert.equal(made({ pve1: 'Mars/Olympus', pve2: 'UTC' }), 0);

@@ -1,4 +1,4 @@
-/** Tests whose trouble it is when a container needs another one, or may need it (lib/decide/dependencies.ts). */
+/** Tests which guest is at fault when one depends, or may depend, on another (lib/decide/dependencies.ts). */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dependsOn } from '../../lib/decide/dependencies.ts';
@@ -19,7 +19,7 @@ function failing(needs?: readonly string[]): World {
     });
 }
 
-/** A person stopped dns this many minutes ago. */
+/** An operator stopped dns this many minutes ago. */
 function without(w: World, minutes: number): World {
   return w.record('dns', {
     verdict: { kind: 'stopped-by-hand', reason: 'stopped by anna' },
@@ -31,7 +31,7 @@ function said({ kind, why }: Decision): string {
   return `${kind}: ${why}`;
 }
 
-test('what began to fail when another container was stopped is not moved, and after an hour people are told', () => {
+test('a guest that began to fail when another was stopped is not moved, and alerts after an hour', () => {
   assert.equal(failing().decides('cloud').kind, 'failover');
   assert.match(
     said(without(failing(), 4).decides('cloud')),
@@ -41,12 +41,12 @@ test('what began to fail when another container was stopped is not moved, and af
   assert.match(said(long.decides('cloud')), /^blocked: needs: .*dns/);
 });
 
-test('one that was down long before, or went down later, is no cause', () => {
+test('a guest that went down much earlier, or later, is not the cause', () => {
   assert.equal(without(failing(), 60).decides('cloud').kind, 'failover');
   assert.equal(without(failing(), 0).decides('cloud').kind, 'failover');
 });
 
-test('it gets some time to find what has come back', () => {
+test('a guest gets time to reconnect to a recovered dependency', () => {
   const back = (minutes: number) =>
     failing().record('dns', {
       verdict: { kind: 'healthy', reason: '' },
@@ -57,14 +57,14 @@ test('it gets some time to find what has come back', () => {
   assert.equal(back(10).decides('cloud').kind, 'failover');
 });
 
-test('an inventory that says what a container needs is taken at its word', () => {
+test('a dependency declared in the inventory is trusted', () => {
   assert.equal(without(failing([]), 4).decides('cloud').kind, 'failover');
   const w = without(failing(['dns']), 600).record('cloud', { restartedAt: null });
   assert.match(said(w.decides('cloud')), /^wait: needs: it needs dns/, 'not even restarted');
-  assert.equal(w.decides('cloud', { mode: 'by-hand' }).kind, 'failover', 'a person decides');
+  assert.equal(w.decides('cloud', { mode: 'by-hand' }).kind, 'failover', 'an operator decides');
 });
 
-test('who starts after whom, by way of others, too', () => {
+test('the start order includes indirect dependencies', () => {
   const guests: Record<string, ProtectedGuest> = {
     web: containerOf({ name: 'web', needs: ['app'] }),
     app: containerOf({ name: 'app', needs: ['db'] }),

@@ -26,21 +26,21 @@ test('derived vmids last for 899 moves and leave out those of other clusters', (
     assert.equal(lowestEpochOf(guest, 'home', other), other === 101 ? 0 : null, String(other));
 });
 
-test('the next copy passes over a vmid that is held, and not over one that may be that very copy', () => {
+test('the next copy skips a vmid that is taken, unless its holder may be that same copy', () => {
   const w = world().entry('dns', DERIVED);
   const next = (): number => nextEpoch(w.container(), w.view, 1);
   assert.equal(next(), 2);
   w.runs('pve3', 2_000_101, { type: 'qemu' });
   assert.equal(next(), 3);
   w.runs('pve3', 3_000_101, { lock: 'create' }, { lock: 'create', status: 'stopped' });
-  assert.equal(next(), 3, 'another runner is making it: Proxmox refuses the second one');
+  assert.equal(next(), 3, 'another host is creating it, and Proxmox VE refuses a second one');
   w.changeDetail('pve3', 3_000_101, { lock: null });
   assert.equal(next(), 4, 'a stranger');
   w.copy({ epoch: 4, node: 'pve3', phase: 'restored' }, 'stopped', false);
-  assert.equal(next(), 4, 'made, and not started yet');
+  assert.equal(next(), 4, 'created, but not started yet');
 });
 
-test('a list comes first and comes again; where all of it is held, derived vmids go on', () => {
+test('listed vmids come first and are reused, and derived vmids follow if all are taken', () => {
   const w = world().entry('dns', { failover: { vmids: [901, 902, 903] } });
   const next = (highest: number): number =>
     vmidOfEpoch(w.container(), nextEpoch(w.container(), w.view, highest));
@@ -53,10 +53,10 @@ test('a list comes first and comes again; where all of it is held, derived vmids
   assert.equal(left(), 2);
   w.entry('dns', { vmid: 1_000_777, failover: { vmids: [901, 902, 903] } });
   assert.equal(left(), 0, 'nothing derives from so large a vmid');
-  assert.equal(next(3), 901, 'its holder is what is told of');
+  assert.equal(next(3), 901, 'the holder of this vmid is reported');
 });
 
-test('a copy on a silent node counts as perhaps later where the next one could have been made', () => {
+test('a guest on an unresponsive node may be a later copy if it has the next copy’s vmid', () => {
   const w = world().entry('dns', { failover: { vmids: [901, 902, 903] } });
   w.copy({ epoch: 1, vmid: 901, node: 'pve2' }, 'stopped', false);
   w.copy({ epoch: 3, vmid: 903, node: 'pve2', supersedes: 'pve3/902@2' });
@@ -71,7 +71,7 @@ test('a copy on a silent node counts as perhaps later where the next one could h
   assert.match(problems().join(), /CT 902 on pve3 may be a later copy of dns/);
 });
 
-test('what an earlier version made in turn is found, and feared where the state knows nothing', () => {
+test('finds copies with the alternating vmids of earlier versions, and suspects them if the state is empty', () => {
   const w = world().entry('dns', DERIVED);
   w.copy({ epoch: 10, vmid: 1_000_101, node: 'pve2', supersedes: 'pve3/9000101@9' });
   const seen = (): ReturnType<typeof copiesOf> =>

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { noBackupsAdvice } from '../../lib/features/doctor/decide/backups/empty-list-advice.ts';
 
-test('a backup server that lists none may have those of another of its users', () => {
+test('advises that an empty backup server may hold backups of another user', () => {
   const storage = {
     storage: 'pbs',
     node: 'pve1',

@@ -10,7 +10,7 @@ function busy(w: World): World {
   return w;
 }
 
-test('nothing is moved by itself while its node makes another backup; a person waits before the stop', () => {
+test('an automatic move waits while the node runs another backup, and a manual one waits before the stop', () => {
   const w = busy(
     world()
       .answers('dns', 'refused')
@@ -27,11 +27,11 @@ test('nothing is moved by itself while its node makes another backup; a person w
   assert.match(asked.gates.find(({ gate }) => gate === 'busy')?.evidence ?? '', /CT 101 runs on until/);
 });
 
-test('nobody waits for a backup where the source is dead', () => {
+test('does not wait for a backup on a failed source node', () => {
   assert.equal(busy(dueWorld()).decides().kind, 'failover');
 });
 
-test('its own backup is waited for, too', () => {
+test('also waits for a backup of the guest itself', () => {
   const w = busy(world()).changeDetail('pve1', 101, { lock: 'backup' });
   w.view.backupLocks = [{ node: 'pve1', vmid: 101, cut: false }];
   assert.equal(w.decides('dns', { mode: 'planned' }).kind, 'failover');

@@ -1,4 +1,4 @@
-/** Tests copies that run without a config: how they are found, and when one may be ended. */
+/** Tests copies that run without a config: how they are found, and when one may be stopped. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { copiesOf } from '../../lib/decide/copies/find-copies.ts';
@@ -25,16 +25,16 @@ function problem(w: World, way: 'stop' | 'reboot' = 'stop'): string | null {
   return orphanStopProblem({ guest, orphan, view: w.view, copies, way });
 }
 
-test('a vmid of ours in the netstat of a node that has no config of it', () => {
+test('finds a protected vmid in the netstat of a node that has no config for it', () => {
   assert.deepEqual(orphansOf(orphaned().container(), orphaned().view), [{ node: 'pve1', vmid: 101 }]);
   assert.deepEqual(orphansOf(world().container(), world().view), []);
-  // A copy's vmid, a stranger's, and a virtual machine that is being migrated.
+  // A copy's vmid, an unrelated one, and a VM that is being migrated.
   const w = world().but((x) => void (x.node('pve3').netstat = [1_000_101, 555, 2_000_101]));
   w.view.guests.push(guestOf('pve2', 2_000_101, { type: 'qemu' }));
   assert.deepEqual(orphansOf(w.container(), w.view), [{ node: 'pve3', vmid: 1_000_101 }]);
 });
 
-test('a virtual machine is called one, and lxc-stop does not end it', () => {
+test('an orphaned VM is called a VM, and is not stopped with lxc-stop', () => {
   const w = orphaned().but((x) => {
     x.view.guests = [guestOf('pve2', 1_000_101, { type: 'qemu' })];
     x.node('pve1').netstat = [101];
@@ -46,14 +46,14 @@ test('a virtual machine is called one, and lxc-stop does not end it', () => {
   assert.match(orphanAdvice(orphan, copies), /on pve1, `kill \$\(cat \/var\/run\/qemu-server\/101\.pid\)`/);
 });
 
-test('one whose container is known to be a later copy may be ended', () => {
+test('an orphan may be stopped if a later copy has taken over', () => {
   assert.equal(problem(orphaned()), null);
   assert.equal(problem(orphaned(), 'reboot'), null);
 });
 
 const NOT: readonly (readonly [string, (w: World) => unknown, RegExp])[] = [
   [
-    'an original whose config somebody has moved',
+    'an original whose config was moved manually',
     (w) => {
       w.view.lineages = [];
       w.view.details = [];
@@ -73,13 +73,13 @@ const NOT: readonly (readonly [string, (w: World) => unknown, RegExp])[] = [
   ],
   ['only observed', (w) => w.entry('dns', { mode: 'observe' }), /mode: observe, which never acts/],
   [
-    'the node is not back',
+    'the node has not rejoined the cluster',
     (w) => void Object.assign(w.node('pve1'), { online: false }),
     /not in the cluster again/,
   ],
   ['no quorum', (w) => void (w.view.quorate = false), /no node with quorum answers/],
   [
-    'a copy is being made',
+    'a copy is being created',
     (w) => w.copy({ epoch: 2, node: 'pve3', phase: 'restored' }, 'stopped', false),
     /a copy is being made/,
   ],
@@ -90,13 +90,13 @@ const NOT: readonly (readonly [string, (w: World) => unknown, RegExp])[] = [
   ],
 ];
 for (const [what, change, why] of NOT)
-  test(`not ended: ${what}`, () => {
+  test(`does not stop an orphan: ${what}`, () => {
     const w = orphaned();
     change(w);
     assert.match(problem(w) ?? '', why);
   });
 
-test('a node is not rebooted over the heads of others, nor of the quorum', () => {
+test('a node is not rebooted if other guests run on it or quorum depends on it', () => {
   const beside = orphaned().but((w) => w.view.guests.push(guestOf('pve1', 200, { type: 'qemu' })));
   assert.match(problem(beside, 'reboot') ?? '', /other guests run on pve1.*VM 200/);
   assert.equal(problem(beside), null);
@@ -111,7 +111,7 @@ test('a node is not rebooted over the heads of others, nor of the quorum', () =>
   assert.match(problem(few, 'reboot') ?? '', /without pve1 the others would have no quorum/);
 });
 
-test('what the inventory says: the node before the cluster, and nothing means tell', () => {
+test('the node’s setting overrides the cluster’s, and the default is to notify', () => {
   const nodes = { pve1: { fence: [], orphans: 'reboot' as const }, pve2: { fence: [] } };
   assert.deepEqual(
     ['pve1', 'pve2', 'pve3'].map((node) => orphanPolicy({ nodes, orphans: 'stop' }, node)),
@@ -121,7 +121,7 @@ test('what the inventory says: the node before the cluster, and nothing means te
   assert.equal(orphanPolicy(undefined, 'pve1'), 'tell');
 });
 
-test('a token that sees no copy at all may lack a right: nobody is told to end what runs', () => {
+test('does not advise stopping a guest if the token sees no copy and may lack a privilege', () => {
   const orphan = { node: 'pve1', vmid: 101 };
   assert.match(orphanAdvice(orphan, { current: null }), /the token lacks VM\.Audit/);
   assert.doesNotMatch(orphanAdvice(orphan, { current: null }), /lxc-stop/);

@@ -9,7 +9,7 @@ import { failedGates, world, type World } from './world.ts';
 
 type Kind = Verdict['kind'];
 
-/** The record after runs a minute apart, the last one now. Each letter is a run: healthy, unhealthy, in doubt, stopped by hand. */
+/** The record after runs a minute apart, the last one now. Each letter is a run: healthy, unhealthy, in doubt, stopped manually. */
 function after(runs: string, change: (w: World) => unknown = () => undefined, held = false): GuestState {
   const w = world();
   change(w);
@@ -42,7 +42,7 @@ function after(runs: string, change: (w: World) => unknown = () => undefined, he
 
 const refused = (w: World): unknown => w.answers('dns', 'refused');
 
-test('three short outages within an hour are told, five allow a move', () => {
+test('three short outages within an hour are reported, and five allow a move', () => {
   const told = after('huuhhuuhhuuh', refused);
   assert.equal(repeatedOutagesText(told, false, NOW), 'down 3 times within the last hour, for 6 min in all');
   assert.equal(outageFailoverReason(told), null);
@@ -52,21 +52,21 @@ test('three short outages within an hour are told, five allow a move', () => {
   );
 });
 
-test('it is told for as long as one of them is remembered, and then forgotten', () => {
+test('repeated outages are reported until the last one expires', () => {
   const one = after('huuhh', refused);
   assert.equal(repeatedOutagesText(one, false, NOW), null);
   assert.equal(repeatedOutagesText(one, true, NOW), 'down once within the last hour, for 2 min in all');
-  assert.equal(repeatedOutagesText(one, true, NOW + 2 * HOUR), null, 'though no run has looked at it since');
+  assert.equal(repeatedOutagesText(one, true, NOW + 2 * HOUR), null, 'although there has been no run since');
   assert.equal(repeatedOutagesText(after(`huuh${'h'.repeat(61)}`, refused), true, NOW), null);
 });
 
 const MANY = 'huuh'.repeat(6);
 for (const [what, runs, change, held] of [
   ['in maintenance', MANY, refused, true],
-  ['runs in doubt', 'hddh'.repeat(9), refused, false],
-  ['stopped by hand', 'hssh'.repeat(9), refused, false],
+  ['inconclusive runs', 'hddh'.repeat(9), refused, false],
+  ['manual stops', 'hssh'.repeat(9), refused, false],
   [
-    'a backup has it',
+    'a backup holds the guest',
     MANY,
     (w: World) => w.answers('dns', 'refused').changeDetail('pve1', 101, { lock: 'backup' }),
     false,
@@ -76,7 +76,7 @@ for (const [what, runs, change, held] of [
     assert.equal(repeatedOutagesText(after(runs, change, held), true, NOW), null);
   });
 
-test('outages that a person has caused by a reboot do not count, those that made one reboot it do', () => {
+test('outages caused by a manual reboot do not count, but those that led to one do', () => {
   const reboot = (startedAt: number) => (w: World) => {
     w.answers('dns', 'refused');
     const task = {
@@ -90,12 +90,12 @@ test('outages that a person has caused by a reboot do not count, those that made
     };
     w.view.powerTasks = [{ ...task, type: 'vzreboot' }];
   };
-  // The last good answer was three minutes ago, the first failure two.
+  // The last passed check was three minutes ago, the first failure two.
   assert.equal(repeatedOutagesText(after('huuh', reboot(NOW - 2.5 * MINUTE)), true, NOW), null);
   assert.notEqual(repeatedOutagesText(after('huuh', reboot(NOW - 1.5 * MINUTE)), true, NOW), null);
 });
 
-test('error pages are told, and no reason for a move', () => {
+test('error pages are reported, but are no reason for a move', () => {
   const pages = after(MANY, (w) => {
     w.observation.probes['dns'] = [{ ...probeOf('refused'), said: 'failure' }];
   });
@@ -103,7 +103,7 @@ test('error pages are told, and no reason for a move', () => {
   assert.equal(outageFailoverReason(pages), null);
 });
 
-test('a container on another node begins anew', () => {
+test('the count starts again on another node', () => {
   const before = after(MANY, refused);
   const around = {
     guest: containerOf(),
@@ -117,12 +117,12 @@ test('a container on another node begins anew', () => {
   assert.deepEqual(updateOutages(before, before, { ...around, current: copyOf({ node: 'pve2' }) }), []);
 });
 
-/** The container answers, but has been down again and again. */
+/** The guest is healthy, but has had repeated outages. */
 function shaky(): World {
   return world().record('dns', { outages: after('huuh'.repeat(5), refused).outages });
 }
 
-test('it is moved while it answers, from its living node, and no node is powered off', () => {
+test('moves a guest with repeated outages while it is healthy, without fencing its node', () => {
   const { kind, action, verdict } = shaky().plug('pve1').decides();
   assert.equal(kind, 'failover');
   assert.deepEqual([action?.sourceAlive, action?.fence, action?.volid], [true, [], null]);
@@ -130,11 +130,14 @@ test('it is moved while it answers, from its living node, and no node is powered
 });
 
 for (const [what, change] of [
-  ['once a day', (w: World) => w.record('dns', { autoFailovers: [NOW - 20 * HOUR] })],
-  ['not where a person decides', (w: World) => w.entry('dns', { failover: { auto: false } })],
-  ['not where nothing is ever done', (w: World) => w.entry('dns', { mode: 'observe' })],
-  ['not in a pause', (w: World) => (w.state.paused = { since: NOW, until: null, by: 'anna', reason: '' })],
-  ['not where no node can take it', (w: World) => w.entry('dns', { nodes: [] })],
+  ['at most once a day', (w: World) => w.record('dns', { autoFailovers: [NOW - 20 * HOUR] })],
+  ['not without automatic failover', (w: World) => w.entry('dns', { failover: { auto: false } })],
+  ['not with mode: observe', (w: World) => w.entry('dns', { mode: 'observe' })],
+  [
+    'not during a pause',
+    (w: World) => (w.state.paused = { since: NOW, until: null, by: 'anna', reason: '' }),
+  ],
+  ['not without a target node', (w: World) => w.entry('dns', { nodes: [] })],
 ] as const)
   test(`the move after outages: ${what}`, () => {
     const w = shaky();
@@ -142,7 +145,7 @@ for (const [what, change] of [
     assert.equal(w.decides().kind, 'none');
   });
 
-test('they shorten no grace and support no fence', () => {
+test('repeated outages neither shorten a grace period nor justify a fence', () => {
   const w = shaky()
     .dies('pve1')
     .plug('pve1')

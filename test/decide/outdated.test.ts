@@ -33,7 +33,7 @@ test('a view that lists a vmid which only the failover created is not outdated',
   assert.deepEqual(causes(world('pve2', 'pve3').runs('pve2', COPY.vmid)), []);
 });
 
-test('a higher epoch in the cluster beats the state, even if the recorded copy is missing', () => {
+test('a higher epoch in the cluster overrides the state, even if the recorded copy is missing', () => {
   const w = world('pve2', 'pve3').copy({ epoch: 2, node: 'pve1' }, 'running', false);
   assert.deepEqual(causes(w), []);
   const { current, problems } = copiesOf(

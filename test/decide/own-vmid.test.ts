@@ -1,4 +1,4 @@
-/** Tests a container that has come home and has its own vmid again, as a later copy. Nothing may take that copy for the original. */
+/** Tests a guest that is back on its home node with its own vmid, as a later copy, which must never be taken for the original. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { copiesOf } from '../../lib/decide/copies/find-copies.ts';
@@ -15,7 +15,7 @@ const HOME = lineOf({
   at: NOW - 30 * MINUTE,
 });
 
-/** `dns` went to pve2 and came home, as the copy left on pve2 says. The state is lost. */
+/** `dns` moved to pve2 and back, as the copy left on pve2 records. The state is lost. */
 function cameHome(): World {
   return world()
     .copy({ next: 'pve1/101@2' }, 'stopped')
@@ -40,16 +40,16 @@ function seen(w: World) {
   return [current && copyKey(current), superseded.map((i) => copyKey(i)), problems.join('; ')];
 }
 
-test('its own line says what it is', () => {
+test('a returned copy is identified by its lineage line', () => {
   assert.deepEqual(seen(cameHome()), ['pve1/101@2', ['pve2/1000101@1'], '']);
   assert.deepEqual(seen(alone()), ['pve1/101@2', [], '']);
 });
 
-test('its node is dead and the state lost: the copy that it took over from names it', () => {
+test('with its node down and the state lost, a returned copy is identified by its predecessor', () => {
   assert.deepEqual(seen(cameHome().dies('pve1').forgets('pve1')), ['pve1/101@2', ['pve2/1000101@1'], '']);
 });
 
-test('its node is dead, the state lost and the older copy removed: a backup of it says what it is', () => {
+test('with its node down, the state lost and its predecessor deleted, a returned copy is identified by its backup', () => {
   const w = alone().dies('pve1').forgets('pve1');
   const [backup] = w.observation.backups;
   assert.ok(backup?.archived != null);
@@ -59,7 +59,7 @@ test('its node is dead, the state lost and the older copy removed: a backup of i
   };
   holds(HOME);
   assert.deepEqual(seen(w), ['pve1/101@2', [], '']);
-  // This copy was never started, so it holds nothing; and another container's line says nothing about this one.
+  // A copy that was never started holds no data, and another guest's line is no evidence about this one.
   holds({ ...HOME, phase: 'restored' });
   assert.deepEqual(seen(w), ['pve1/101@0', [], '']);
   holds({ ...HOME, container: 'web' });
@@ -71,7 +71,7 @@ test('its node is dead, the state lost and the older copy removed: a backup of i
   );
 });
 
-test('its line was edited away and the state lost: neither it nor the older copy is touched', () => {
+test('with its line removed and the state lost, neither a returned copy nor its predecessor is touched', () => {
   const w = cameHome().but((x) => {
     x.view.lineages = x.view.lineages.filter((l) => l.vmid !== 101);
   });
@@ -84,7 +84,7 @@ test('its line was edited away and the state lost: neither it nor the older copy
   assert.ok(failedGates(w.answers('dns', 'refused').failed().decides()).includes('lineage'));
 });
 
-test('until the copy has come home the original is what it was, or is being replaced', () => {
+test('until the copy has returned, the vmid holds the original or its replacement in progress', () => {
   const bare = (patch: Parameters<World['changeDetail']>[2]) =>
     cameHome()
       .changeDetail('pve1', 101, patch)
@@ -102,7 +102,7 @@ test('until the copy has come home the original is what it was, or is being repl
   assert.match(String(seen(early)), being);
 });
 
-test('the next failover passes over its epoch, with the state or without it', () => {
+test('the next failover skips the returned copy’s epoch, with or without the state', () => {
   const due = (w: World) => {
     w.dies('pve1').answers('dns', 'silent').plug('pve1').reads('pve1', 'off').failed();
     const { action, why } = w.decides();
@@ -121,7 +121,7 @@ test('the next failover passes over its epoch, with the state or without it', ()
   assert.deepEqual(due(backedUp(alone())), ['pve1/101@2', 3, 3_000_101]);
 });
 
-test('beside it on its node there is a later copy that the state knows: when that node dies it is still the original', () => {
+test('an original stays the original when it fails on the same node as a known later copy', () => {
   const w = world()
     .copy({ next: 'pve1/2000101@2' }, 'stopped')
     .changeDetail('pve2', 1_000_101, { tags: [PROXWARDEN_TAG, RETIRED_TAG] })

@@ -7,7 +7,7 @@ import { NODE, paired, passedCheck, PEER } from './pair-world.ts';
 import { HOUR, MINUTE, NOW } from './parts.ts';
 import { World } from './world.ts';
 
-/** pve1 is silent, its plug is rehearsed, and its witness has no route to it. */
+/** pve1 does not respond, its plug is rehearsed, and its witness has no route to it. */
 function silentNode(checkedAt = NOW - HOUR): World {
   const w = new World(['pve1']).has().dies('pve1').plug('pve1');
   const { cluster } = paired(w.inventory);
@@ -46,7 +46,7 @@ test('a daily check allows a fence for two days, also if the clock was set back'
   assert.match(why(silentNode(NOW + 48 * HOUR + 1)) ?? '', /last daily check of the witness/);
 });
 
-test('a daily check of an earlier address allows no fence', () => {
+test('a daily check of an earlier address does not allow a fence', () => {
   const w = silentNode();
   assert.equal(why(w), null);
   w.node('pve1').ip = '10.0.0.21';

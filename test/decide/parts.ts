@@ -22,7 +22,7 @@ export type ContainerPatch = Partial<Omit<ProtectedGuest, 'backup' | 'failover' 
   readonly hooks?: Partial<ProtectedGuest['hooks']>;
 };
 
-/** `dns`, vmid 101, automatic, P2 demanded, may go to pve2 and pve3. */
+/** `dns`, vmid 101, automatic, requires the proof "stopped", may move to pve2 and pve3. */
 export function containerOf(patch: ContainerPatch = {}): ProtectedGuest {
   const vmid = patch.vmid ?? 101;
   return {

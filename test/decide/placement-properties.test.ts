@@ -1,4 +1,4 @@
-/** Tests batches of containers from one dead node, with rules that hold wherever the containers go. */
+/** Tests batches of guests from one failed node, with rules that apply to every placement. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Decision } from '../../lib/model/decision.ts';
@@ -120,22 +120,19 @@ function check(what: string, property: (b: Batch) => void): void {
   test(what, () => fc.assert(fc.property(batch, property), { numRuns: 60 }));
 }
 
-check(
-  'no node gets containers that use more memory than it has free, what others are to get included',
-  (b) => {
-    const given = new Map<string, number>([['pve2', b.coming]]);
-    for (const { node, asked } of placedOf(b, build(b).decisions()))
-      given.set(node, (given.get(node) ?? 0) + asked.memory);
-    for (const [index, node] of TARGETS.entries()) {
-      const free = b.free[index] ?? null;
-      const sum = given.get(node) ?? 0;
-      const own = sum - (node === 'pve2' ? b.coming : 0);
-      if (free !== null && own > 0) assert.ok(sum <= free, `${sum} GiB on ${node}, which has ${free}`);
-    }
-  },
-);
+check('no node gets guests that use more than its free memory, counting reservations', (b) => {
+  const given = new Map<string, number>([['pve2', b.coming]]);
+  for (const { node, asked } of placedOf(b, build(b).decisions()))
+    given.set(node, (given.get(node) ?? 0) + asked.memory);
+  for (const [index, node] of TARGETS.entries()) {
+    const free = b.free[index] ?? null;
+    const sum = given.get(node) ?? 0;
+    const own = sum - (node === 'pve2' ? b.coming : 0);
+    if (free !== null && own > 0) assert.ok(sum <= free, `${sum} GiB on ${node}, which has ${free}`);
+  }
+});
 
-check('no LVM storage gets more than it has free, a shared one counted once', (b) => {
+check('no LVM storage gets more than its free space, and a shared one is counted once', (b) => {
   const given = new Map<string, number>();
   for (const { node, asked } of placedOf(b, build(b).decisions())) {
     const where = b.shared ? 'shared' : node;
@@ -144,7 +141,7 @@ check('no LVM storage gets more than it has free, a shared one counted once', (b
   for (const [where, sum] of given) assert.ok(sum <= 100, `${sum} GiB on ${where}`);
 });
 
-check('only nodes of its list that are there, and none that it was said not to fit', (b) => {
+check('a target is always an online node of the guest’s list that was not rejected', (b) => {
   for (const { asked, node, alternatives, rejected } of placedOf(b, build(b).decisions()))
     for (const target of [node, ...alternatives.map((t) => t.node)]) {
       assert.ok(asked.nodes.includes(target));
@@ -153,7 +150,7 @@ check('only nodes of its list that are there, and none that it was said not to f
     }
 });
 
-check('no two of a group on one node, those that live there already included', (b) => {
+check('no two guests of a group share a node, counting those that already run there', (b) => {
   const placed = placedOf(b, build(b).decisions());
   for (const group of [1, 2]) {
     const nodes = placed.filter(({ asked }) => asked.group === group).map(({ node }) => node);
@@ -162,7 +159,7 @@ check('no two of a group on one node, those that live there already included', (
   }
 });
 
-check('the same whatever the order of the inventory’s entries', (b) => {
+check('the order of the inventory entries does not affect the placement', (b) => {
   const w = build(b);
   const again = build(b);
   for (const [name, guest] of Object.entries(again.guests).toReversed()) {
@@ -174,7 +171,7 @@ check('the same whatever the order of the inventory’s entries', (b) => {
   assert.equal(text(again), text(w));
 });
 
-check('what comes after it by priority takes nothing from a container', (b) => {
+check('guests of lower priority take nothing from a guest', (b) => {
   const order = b.ones
     .map((asked, index) => ({ asked, index }))
     .toSorted((x, y) => x.asked.priority - y.asked.priority || x.index - y.index);
@@ -190,7 +187,7 @@ check('what comes after it by priority takes nothing from a container', (b) => {
   }
 });
 
-test('less room, or a node less, never gives one container a node that it could not have', () => {
+test('fewer resources or nodes never give a guest a target that it could not have before', () => {
   const less = fc.record({
     node: fc.constantFrom(...TARGETS),
     how: fc.constantFrom('dies', 'memory', 'disk', 'backups'),

@@ -35,7 +35,7 @@ function storage(w: World, node: string, name: string) {
 
 const dead = (): World => world().dies('pve1');
 
-test('all that fit, in the inventory’s order', () => {
+test('lists all nodes that fit, in the inventory’s order', () => {
   const w = dead().entry('dns', {
     nodes: [
       { cluster: 'home', node: 'pve3' },
@@ -50,20 +50,20 @@ test('all that fit, in the inventory’s order', () => {
 });
 
 const rows: readonly (readonly [string, RegExp, (w: World) => void, Partial<PlacementInput>?])[] = [
-  ["a cluster that can't be seen", /no node with quorum answers in cluster office/, target('office', 'pve9')],
+  ['an unreachable cluster', /no node with quorum answers in cluster office/, target('office', 'pve9')],
   [
     'a cluster that is not in its list',
     /nobody would look for a copy in cluster office/,
     () => undefined,
     { only: { cluster: 'office', node: 'pve9' } },
   ],
-  ['where it is', /there already/, target('home', 'pve1')],
+  ['the guest’s current node', /there already/, target('home', 'pve1')],
   ['an unknown node', /there is no node pve9/, target('home', 'pve9')],
   ['no quorate view', /no node with quorum answers/, (w) => void (w.view.quorate = false)],
   ['no view at all', /no node with quorum answers/, (w) => void (w.view.via = null)],
   ['offline', /it is offline/, (w) => w.dies('pve2')],
-  ['its API is silent', /API does not answer/, (w) => void (w.node('pve2').apiAnswers = false)],
-  ['its API was not asked', /API does not answer/, (w) => void (w.node('pve2').apiAnswers = null)],
+  ['its API does not respond', /API does not answer/, (w) => void (w.node('pve2').apiAnswers = false)],
+  ['its API was not queried', /API does not answer/, (w) => void (w.node('pve2').apiAnswers = null)],
   ['no such storage', /storage local is not there/, (w) => void w.view.storages.splice(0)],
   [
     'the storage is not active',
@@ -81,7 +81,7 @@ const rows: readonly (readonly [string, RegExp, (w: World) => void, Partial<Plac
     (w) => void (storage(w, 'pve2', 'local').used = 100 * GIB),
   ],
   [
-    'it can’t see the backups',
+    'it cannot access the backups',
     /can't see the backup storage nas/,
     (w) => void (storage(w, 'pve2', 'nas').active = false),
   ],
@@ -95,7 +95,7 @@ const rows: readonly (readonly [string, RegExp, (w: World) => void, Partial<Plac
     { memoryUsed: GIB },
   ],
   [
-    'those that come use its memory',
+    'incoming copies use its memory',
     /has 0 B of memory free \(beside 16 GiB promised to others\), and 1 GiB are needed/,
     () => undefined,
     {
@@ -126,7 +126,7 @@ for (const [what, why, change, patch] of rows)
     assert.match(rejected[0]?.why ?? '', why);
   });
 
-test('what is not known does not rule a node out: PVE will say', () => {
+test('an unknown value does not rule out a node', () => {
   const w = dead().but((x) => {
     x.node('pve2').memTotal = null;
     storage(x, 'pve2', 'local').total = null;
@@ -135,13 +135,13 @@ test('what is not known does not rule a node out: PVE will say', () => {
   assert.equal(placed(dead(), { memory: null, config: null }).targets.length, 2);
 });
 
-test('a person’s choice is the only candidate, and checked like any other', () => {
+test('a requested target is the only candidate, and is checked like any other', () => {
   const only = { cluster: 'home', node: 'pve3' };
   assert.deepEqual(placed(dead(), { only }).targets, [only]);
   assert.deepEqual(placed(dead().dies('pve3'), { only }).targets, []);
 });
 
-test('exactly enough room is enough', () => {
+test('an exact fit is accepted', () => {
   const w = dead().but((x) => {
     x.node('pve2').memUsed = 15 * GIB;
     storage(x, 'pve2', 'local').used = 92 * GIB;
@@ -149,7 +149,7 @@ test('exactly enough room is enough', () => {
   assert.equal(placed(w).targets[0]?.node, 'pve2');
 });
 
-test('spread: the most memory free first, what is promised taken off, ties in the inventory’s order', () => {
+test('spread orders nodes by free memory less reservations, then by the inventory’s order', () => {
   const w = dead().entry('dns', { failover: { placement: 'spread' } });
   const names = (reserved: Iterable<readonly [string, number]> = []): string[] =>
     placed(w, { reserved: new Map(reserved) }).targets.map((t) => t.node);
@@ -158,10 +158,14 @@ test('spread: the most memory free first, what is promised taken off, ties in th
   assert.deepEqual(names(), ['pve3', 'pve2']);
   assert.deepEqual(names([['home/pve3', 2 * GIB]]), ['pve2', 'pve3']);
   w.node('pve2').memTotal = null;
-  assert.deepEqual(names([['home/pve3', 2 * GIB]]), ['pve3', 'pve2'], 'what is not known comes last');
+  assert.deepEqual(
+    names([['home/pve3', 2 * GIB]]),
+    ['pve3', 'pve2'],
+    'a node with unknown memory comes last',
+  );
 });
 
-test('limits are no reservations: a node with less room than it may take comes after the others, with a warning', () => {
+test('a node with less free memory than the guest’s limit comes last, with a warning', () => {
   const w = dead().but((x) => {
     // Most of this is ZFS's cache, and the guests use none.
     x.node('pve2').memUsed = 15.5 * GIB;
@@ -177,7 +181,7 @@ test('limits are no reservations: a node with less room than it may take comes a
   assert.deepEqual(only.losses, []);
 });
 
-test('what could not be compared is said', () => {
+test('reports the values that could not be compared', () => {
   const w = dead().but((x) => {
     x.node('pve2').memUsed = null;
     storage(x, 'pve2', 'local').total = null;
@@ -202,12 +206,12 @@ function apart(node: string): World {
   return w;
 }
 
-test('kept apart: not where another of its group runs', () => {
+test('keepApart rejects a node that runs another guest of the group', () => {
   assert.equal(apart('pve2').decides().action?.target.node, 'pve3');
   assert.equal(apart('pve3').decides().action?.target.node, 'pve2');
 });
 
-test('kept apart: nowhere else to go, so it waits and says for whom', () => {
+test('keepApart blocks if no other node is left, and names the other guest', () => {
   const w = apart('pve2').entry('dns', { nodes: [{ cluster: 'home', node: 'pve2' }] });
   const { kind, why } = w.decides();
   assert.equal(kind, 'blocked');
@@ -217,12 +221,12 @@ test('kept apart: nowhere else to go, so it waits and says for whom', () => {
   );
 });
 
-test('kept apart: a person’s wish does not bring them together', () => {
+test('keepApart also applies to a requested target', () => {
   const to = { cluster: 'home', node: 'pve2' };
   assert.equal(apart('pve2').decides('dns', { mode: 'by-hand', to }).kind, 'blocked');
 });
 
-test('kept apart: nor where another of its group is on its way, in this run or another process', () => {
+test('keepApart rejects a node to which this run or another process is moving a guest of the group', () => {
   const w = apart('pve1').failed('web').answers('web', 'silent');
   const targets = w.decisions().map((d) => `${d.container} ${d.action?.target.node ?? d.kind}`);
   assert.deepEqual(targets, ['dns pve2', 'web pve3']);
@@ -301,5 +305,9 @@ test('a test restore or a standby needs space for the size of its disks, or for 
   assert.equal(problem(23, { config }), null);
   assert.notEqual(problem(22, { config }), null);
   assert.notEqual(problem(42, { config }, 2), null);
-  assert.notEqual(problem(90, { config, diskUsed: null }), null, 'a compressed archive does not tell');
+  assert.notEqual(
+    problem(90, { config, diskUsed: null }),
+    null,
+    'a compressed archive does not show the size',
+  );
 });

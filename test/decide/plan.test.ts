@@ -43,7 +43,7 @@ test('times, latencies, wording and evidence do not matter', () => {
   );
 });
 
-test('a second look some seconds later finds the same plan', () => {
+test('a second poll some seconds later finds the same plan', () => {
   const later = dueWorld().but((w) => {
     w.now += 9000;
     w.observation.probes['dns'] = (w.observation.probes['dns'] ?? []).map((p) => ({ ...p, latencyMs: 77 }));
@@ -59,8 +59,8 @@ const changes: readonly (readonly [string, Decision])[] = [
   ['its backup', withAction({ volid: 'nas:backup/other' })],
   ['what it fences', withAction({ fence: ['home/pve1'] })],
   ['how the original is retired', withAction({ retire: 'risk-accepted' })],
-  ['whether the source is alive', withAction({ sourceAlive: true })],
-  ['by whose wish', withAction({ mode: 'by-hand' })],
+  ['whether the source is online', withAction({ sourceAlive: true })],
+  ['the mode of the request', withAction({ mode: 'by-hand' })],
   ['the container', { ...withAction({ container: 'web' }), container: 'web' }],
   ['its kind', { ...due, kind: 'restart', action: null }],
 ];
@@ -72,28 +72,28 @@ test('the id changes with the inventory, and with one more action', () => {
   assert.notEqual(id([due, { ...due, container: 'web' }]), id([due]));
 });
 
-test('what does nothing is not part of it', () => {
+test('decisions without an action do not affect the id', () => {
   const idle = world().decides();
   assert.equal(id([due, { ...idle, container: 'web' }]), id([due]));
   assert.equal(planHasActions(makePlan(inventory, [idle], NOW)), false);
   assert.equal(planHasActions(makePlan(inventory, [due], NOW)), true);
 });
 
-test('it holds for half an hour', () => {
+test('a plan is valid for half an hour', () => {
   const plan = makePlan(inventory, [due], NOW);
   assert.equal(plan.expiresAt - plan.at, 30 * MINUTE);
 });
 
-test('a node fenced meanwhile needs no fence; anything else is another action', () => {
+test('an action still matches if its node was fenced meanwhile, but not after any other change', () => {
   const planned = withAction({ fence: ['home/pve1'] });
   assert.equal(isSameAction(due, planned), true);
   assert.equal(isSameAction(planned, planned), true);
-  assert.equal(isSameAction(planned, due), false, 'a fence that the plan did not speak of');
+  assert.equal(isSameAction(planned, due), false, 'a fence that was not in the plan');
   for (const [what, decision] of changes)
     if (what !== 'what it fences') assert.equal(isSameAction(decision, due), false, what);
 });
 
-test('the id changes with what was asked for, since only that is looked at again', () => {
+test('the id changes with the request, because only that is checked again', () => {
   const request = { container: due.container, mode: 'planned' as const };
   const ids = [
     makePlan(inventory, [due], NOW).id,

@@ -18,16 +18,16 @@ function problems(
   return startProblems({ guest: w.container(), copy, from, inventory, observation, now, state, ...how });
 }
 
-/** The original is stopped on its living node, the copy restored and not started. */
+/** The original is stopped on an online node, and the copy is restored but not started. */
 const ready = (): World =>
   world().stops('pve1', 101).copy({ phase: 'restored' }, 'stopped', false).answers('dns', 'silent');
-/** The original's node is dead, fenced, and guarded. */
+/** The original's node has failed and is fenced, and the autostart block is set. */
 const deadReady = (): World =>
   world().dies('pve1').reads('pve1', 'off').guard('pve1', 101).copy({ phase: 'restored' }, 'stopped', false);
 
-test('a stopped original with onboot=0 on a living node: the copy may be started', () =>
+test('the copy may start if the original is stopped with onboot=0 on an online node', () =>
   assert.deepEqual(problems(ready()), []));
-test('a fenced and guarded original on a dead node: the copy may be started', () =>
+test('the copy may start if the original’s node is fenced and its autostart block is set', () =>
   assert.deepEqual(problems(deadReady()), []));
 
 const alive: readonly (readonly [string, RegExp, (w: World) => unknown])[] = [
@@ -40,22 +40,26 @@ const alive: readonly (readonly [string, RegExp, (w: World) => unknown])[] = [
     (w) => w.node('pve3').netstat?.push(101),
   ],
   [
-    'HA wants the original',
+    'HA wants the original started',
     /HA manager wants/,
     (w) => w.view.ha.push({ sid: 'ct:101', state: 'started', group: null, comment: '' }),
   ],
   ['HA was not read', /HA wants is not known/, (w) => (w.view.haProblem = 'HA entries: 403')],
   [
-    'something answers at its address',
+    'something responds at its address',
     /something answers at its address/,
     (w) => w.answers('dns', 'refused'),
   ],
   ['the reads are old', /reads are 60 s old/, (w) => (w.now += MINUTE)],
-  ['no node with quorum answers', /no node with quorum answers/, (w) => (w.view.via = null)],
-  ['the one that answers has no quorum', /no node with quorum answers/, (w) => (w.view.quorate = false)],
+  ['no node with quorum responds', /no node with quorum answers/, (w) => (w.view.via = null)],
+  ['the responding node has no quorum', /no node with quorum answers/, (w) => (w.view.quorate = false)],
   ['the cluster was not seen', /no node with quorum answers/, (w) => (w.observation.clusters = {})],
   ['the target is offline', /node pve2 does not answer/, (w) => (w.node('pve2').online = false)],
-  ['the target’s API is silent', /node pve2 does not answer/, (w) => (w.node('pve2').apiAnswers = false)],
+  [
+    'the target’s API does not respond',
+    /node pve2 does not answer/,
+    (w) => (w.node('pve2').apiAnswers = false),
+  ],
   [
     'the copy can’t be read',
     /can't be read on pve2/,
@@ -102,7 +106,7 @@ test('not started: the reads are old, and there is no other copy that has to be 
   assert.match(problems(w, ORIGINAL, null).join('; '), /reads are 60 s old/);
 });
 
-/** The container's list has a node in another cluster, which was seen `ageMs` ago. */
+/** The guest's list has a node in another cluster, which was seen `ageMs` ago. */
 function seenElsewhere(w: World, ageMs: number): World {
   w.entry('dns', { nodes: [{ cluster: 'cellar', node: 'pve9' }] });
   w.observation.clusters['cellar'] = { ...new World(['pve9']).view, cluster: 'cellar', at: w.now - ageMs };
@@ -117,24 +121,24 @@ test('not started: a later copy may be in another cluster, which was seen too lo
   assert.deepEqual(problems(unseen), ["cluster cellar can't be seen, and may hold a later copy of dns"]);
 });
 
-test('not started: the cluster of the copy itself was seen too long ago, whatever the inventory names by now', () => {
+test('not started: the copy’s own cluster was seen too long ago, even if the inventory no longer names it', () => {
   const w = seenElsewhere(ready(), MINUTE).entry('dns', { nodes: [] });
   assert.match(problems(w, { ...COPY, cluster: 'cellar', node: 'pve9' }).join('; '), /reads are 60 s old/);
 });
 
-test('not started: what it takes over from is in a cluster that nobody has looked at', () => {
+test('not started: the source is in a cluster that was not polled', () => {
   const from = { ...ORIGINAL, cluster: 'attic' };
   assert.match(problems(ready(), COPY, from).join('; '), /cluster attic, where .* has not been looked at/);
 });
 
-test('not started: the original’s node, silent when the failover was decided, is back: it has the newer data', () => {
+test('not started: the original’s node has recovered since the decision, and has newer data', () => {
   assert.deepEqual(problems(ready(), COPY, ORIGINAL, { fromSilent: true }), [
     'pve1 is back, with data of CT 101 on pve1 that is newer than the backup',
   ]);
   assert.deepEqual(problems(deadReady(), COPY, ORIGINAL, { fromSilent: true }), []);
 });
 
-test('what ran right here may be started again, whoever answers at its address meanwhile', () => {
+test('a copy may be restarted in place even if something responds at its address', () => {
   const w = world().stops('pve1', 101).answers('dns', 'refused');
   assert.match(problems(w, ORIGINAL, null).join(), /something answers/);
   assert.deepEqual(problems(w, ORIGINAL, null, { ranHere: true }), []);
@@ -146,17 +150,17 @@ test('an HA entry that is ignored starts nothing', () => {
   assert.deepEqual(problems(w), []);
 });
 
-test('a copy that was given up, and could not be taken away, holds up no other', () => {
+test('an abandoned copy that could not be deleted does not block another', () => {
   const w = ready().copy({ epoch: 2, node: 'pve3', phase: 'restored' }, 'stopped', false);
   assert.match(problems(w).join(), /there is a later copy: CT 2000101 on pve3/);
   const attempt = at('pve3/2000101@2', { phase: 'restored', operation: lineOf().operation });
   assert.deepEqual(problems(w.record('dns', { attempt })), []);
-  // The copy's node dies. The copy has had onboot=0 since its restore, so nothing has to keep it down.
+  // The copy's node fails. The copy has had onboot=0 since its restore, so it needs no autostart block.
   w.dies('pve3').reads('pve3', 'off').answers('dns', 'silent');
   assert.deepEqual(problems(w), []);
 });
 
-test('before a running copy is stopped: what would be in the way of its start is asked as if it were stopped', () => {
+test('before a running copy is stopped, its start is checked as if it were already stopped', () => {
   const w = world();
   assert.match(problems(w, ORIGINAL, null).join('; '), /CT 101 is running; something answers at its address/);
   const observation = asIfStopped(w.observation, w.container(), ORIGINAL);
@@ -174,27 +178,31 @@ test('before a running copy is stopped: what would be in the way of its start is
 });
 
 const dead: readonly (readonly [string, RegExp, (w: World) => unknown])[] = [
-  ['only P1', /\(P1\).* failover\.proof: stopped demands one/, (w) => (w.view.fences = [])],
+  [
+    'the proof is only unreachable',
+    /\(P1\).* failover\.proof: stopped demands one/,
+    (w) => (w.view.fences = []),
+  ],
   [
     'the fence was read long ago',
     /\(P1\)/,
     (w) => (w.view.fences = w.view.fences.map((f) => ({ ...f, at: 0 }))),
   ],
-  ['the guard is not in place', /the guard .* is not in place/, (w) => (w.view.ha = [])],
+  ['the autostart block is missing', /the guard .* is not in place/, (w) => (w.view.ha = [])],
   [
-    'the guard has been started',
+    'the autostart block’s HA entry was set to started',
     /there is an HA entry/,
     (w) => (w.view.ha = w.view.ha.map((e) => ({ ...e, state: 'started' }))),
   ],
   [
-    'no guard is possible',
+    'no autostart block is possible',
     /may not write HA entries/,
     (w) => {
       w.view.ha = [];
       w.view.mayGuard = false;
     },
   ],
-  ['an address of it answers', /something answers/, (w) => w.answers('dns', 'refused')],
+  ['one of its addresses responds', /something answers/, (w) => w.answers('dns', 'refused')],
   [
     'fenced is needed',
     /\(P1\).* failover\.proof: fenced demands one/,
@@ -205,13 +213,13 @@ const dead: readonly (readonly [string, RegExp, (w: World) => unknown])[] = [
   ],
 ];
 for (const [what, why, change] of dead)
-  test(`not started while the original’s node is dead: ${what}`, () => {
+  test(`not started while the original’s node is down: ${what}`, () => {
     const w = deadReady();
     change(w);
     assert.match(problems(w).join('; '), why);
   });
 
-test('what the inventory accepts by name is accepted, and only that', () => {
+test('accepts only the risks that the inventory names', () => {
   const offline = deadReady().but((w) => void (w.view.fences = []));
   assert.deepEqual(problems(offline.entry('dns', { failover: { proof: 'offline-accepted' } })), []);
   const risky = deadReady().but((w) => {
@@ -221,7 +229,7 @@ test('what the inventory accepts by name is accepted, and only that', () => {
   assert.deepEqual(problems(risky.entry('dns', { failover: { returnRisk: 'accepted' } })), []);
 });
 
-test('an original that has left the lists is looked at all the same, as the journal knows it', () => {
+test('an original that is no longer listed is still checked, using the journal', () => {
   const gone = ready().but((w) => {
     w.view.guests = w.view.guests.filter((g) => g.vmid !== 101);
     w.view.details = w.view.details.filter((d) => d.vmid !== 101);
@@ -231,7 +239,7 @@ test('an original that has left the lists is looked at all the same, as the jour
   assert.match(problems(gone).join('; '), /netstat of pve3 shows CT 101/);
 });
 
-test('a start in place needs nobody’s proof but that of the superseded ones', () => {
+test('a start in place needs a proof only for superseded copies', () => {
   const alone = world().stops('pve1', 101).answers('dns', 'silent');
   assert.deepEqual(problems(alone, ORIGINAL, null), []);
   const copied = world().copy().stops('pve2', 1_000_101).stops('pve1', 101).answers('dns', 'silent');

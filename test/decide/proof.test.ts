@@ -30,13 +30,13 @@ function proof(w: Worldly, probes?: readonly ProbeResult[]): Proof {
 const stopped = (): World => world().answers('dns', 'silent').stops('pve1', 101);
 const dead = (): World => world().dies('pve1');
 const fenced = (): World => dead().reads('pve1', 'off');
-/** The container's node is believed dead, but `web` (102), which is also on it, answers. */
+/** The guest's node is reported offline, but `web` (102) on the same node responds. */
 const neighbour = (): World => world().has({ name: 'web', vmid: 102 }).dies('pve1').answers('web', 'ok');
 /** pve3 has lost pve2, or never knew it. */
 const split = (w: World): World =>
   w.but(() => void Object.assign(w.view.endpoints[2] ?? {}, { online: ['pve3'] }));
 const pinged = (w: World): World => w.but(() => void (w.node('pve1').pingAnswers = true));
-/** The node is dead, and had been silent for this long at the last look. */
+/** The node has failed, and had not responded for this long at the last poll. */
 const silent = (ms: number, at = NOW): World =>
   dead().but((w) => void (w.state.silent = { 'home/pve1': { since: at - ms, at } }));
 const witnessed = (result: WitnessReport['result']): World =>
@@ -47,10 +47,15 @@ const witnessed = (result: WitnessReport['result']): World =>
 const haStarted = { sid: 'ct:101', state: 'started', group: null, comment: '' };
 
 const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
-  // P2: its living node says so; one row per missing piece.
-  ['its node says stopped, no interface, onboot=0, no HA', 2, /pve1 itself says/, stopped()],
+  // Stopped, as reported by an online node; one row per missing piece.
   [
-    'its config has been moved away, and there is no interface of it',
+    'its node reports it stopped, with no interface, onboot=0 and no HA entry',
+    2,
+    /pve1 itself says/,
+    stopped(),
+  ],
+  [
+    'its config was moved away, and it has no interface',
     2,
     /moved away from pve1 \(pve2\/101@1 has its vmid now\), and netstat there shows no interface/,
     world().but((w) => {
@@ -89,7 +94,7 @@ const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
   ],
   ['HA wants it started', 0, /wants ct:101 started/, stopped().but((w) => w.view.ha.push(haStarted))],
   [
-    'what HA wants was not read',
+    'the HA state was not read',
     0,
     /not known/,
     stopped().but((w) => void (w.view.haProblem = 'HA entries: 403')),
@@ -107,7 +112,7 @@ const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
     stopped().changeDetail('pve1', 101, { readAt: NOW - MAX_READ_AGE_MS - 1000 }),
   ],
   [
-    'the state read is of the future, the clock was set back',
+    'the state read is in the future, because the clock was set back',
     0,
     /read -3600 s ago/,
     stopped().changeDetail('pve1', 101, { readAt: NOW + HOUR }),
@@ -118,7 +123,7 @@ const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
     /reads are 11 s old/,
     stopped().but((w) => void (w.now += MAX_READ_AGE_MS + 1000)),
   ],
-  ['the whole view is of the future', 0, /reads are -60 s old/, stopped().but((w) => void (w.now -= 60_000))],
+  ['the whole view is in the future', 0, /reads are -60 s old/, stopped().but((w) => void (w.now -= 60_000))],
   ['a read of exactly ten seconds', 2, /itself says/, stopped().but((w) => void (w.now += MAX_READ_AGE_MS))],
   [
     'its cluster was not observed',
@@ -126,82 +131,82 @@ const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
     /has not been observed/,
     stopped().but((w) => void (w.observation.clusters = {})),
   ],
-  // Alive by any sign: then only P2 counts, and a fence that says off is a fence of something else.
+  // With any sign of life only "stopped" counts, and a fence that reports off controls something else.
   [
-    'corosync lists it, its API is silent',
+    'corosync lists the node, but its API does not respond',
     0,
     /is alive/,
     fenced().but((w) => void (w.node('pve1').online = true)),
   ],
   // Views that disagree prove nothing, whatever else is known.
   [
-    'its API answers, corosync has lost it',
+    'the node’s API responds, but corosync has lost it',
     0,
     /disagree: the others say that pve1 is offline, and its own API answers/,
     fenced().but((w) => void (w.node('pve1').apiAnswers = true)),
   ],
   [
-    'an endpoint that is this node answers, without quorum',
+    'the node’s endpoint responds, without quorum',
     0,
     /disagree: the others say that pve1 is offline, and its own API answers/,
     fenced().but((w) => void Object.assign(w.view.endpoints[0] ?? {}, { ok: true })),
   ],
   [
-    'its own API says that it is stopped, corosync has lost it',
+    'the node’s API reports the guest stopped, but corosync has lost the node',
     0,
     /disagree/,
     stopped().but((w) => void (w.node('pve1').online = false)),
   ],
   [
-    'two quorate views differ: a dead one',
+    'two quorate views differ, and the node has failed',
     0,
     /disagree: .*pve2.* sees pve2, pve3, .*pve3.* sees pve3/,
     split(fenced()),
   ],
-  ['two quorate views differ: a living one', 0, /disagree/, split(stopped())],
+  ['two quorate views differ, and the node is online', 0, /disagree/, split(stopped())],
   [
-    'a view without quorum differs, as it has to',
+    'a view without quorum differs, as expected',
     2,
     /itself says/,
     split(stopped()).but((w) => void Object.assign(w.view.endpoints[2] ?? {}, { quorate: false })),
   ],
   [
-    'a view that was not had differs',
+    'a view that could not be read differs',
     2,
     /itself says/,
     split(stopped()).but((w) => void Object.assign(w.view.endpoints[2] ?? {}, { ok: false })),
   ],
-  // P1: offline, in a quorate view of two others, silent.
+  // Unreachable: offline in a quorate view of two other nodes, and not responding.
   [
-    'its addresses could not be asked',
+    'its addresses could not be checked',
     0,
     /could be asked: name not found: dns\.home/,
     dead().answers('dns', 'unasked'),
   ],
   [
-    'one of its addresses was asked and is silent',
+    'one of its addresses was checked and does not respond',
     1,
     /offline, as 2 other nodes with quorum say/,
     dead().but((w) => (w.observation.probes['dns'] ??= []).push(probeOf('unasked'))),
   ],
-  ['a fence needs no silence', 3, /says off/, fenced().answers('dns', 'unasked')],
-  ['the node is offline and silent', 1, /offline, as 2 other nodes with quorum say/, dead()],
-  ['something answers at its address', 0, /something answers/, dead().answers('dns', 'refused')],
-  ['another container on it answers', 0, /web on it answers/, neighbour()],
+  ['a fence needs no check of the addresses', 3, /says off/, fenced().answers('dns', 'unasked')],
+  ['the node is offline and does not respond', 1, /offline, as 2 other nodes with quorum say/, dead()],
+  ['something responds at its address', 0, /something answers/, dead().answers('dns', 'refused')],
+  ['another guest on the node responds', 0, /web on it answers/, neighbour()],
   [
-    'another container on it answers, and the fence says off',
+    'another guest on the node responds, and the fence reports off',
     0,
     /web on it answers/,
     neighbour().reads('pve1', 'off'),
   ],
   [
-    'another container on it answers, and a person has been there',
+    'another guest on the node responds, and an operator has confirmed it off',
     3,
     /manual says off/,
     neighbour().reads('pve1', 'off', 'manual'),
   ],
   [
-    'another container answers, of which it has half a copy: a restore was cut off there',
+    'another guest responds, of which an interrupted restore left a partial copy on the node',
     3,
     /http says off/,
     neighbour()
@@ -209,51 +214,56 @@ const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
       .but((w) => w.view.guests.forEach((guest) => guest.vmid === 102 && (guest.lock = 'create'))),
   ],
   [
-    'what answers for another container is its later copy',
+    'the response for another guest comes from its later copy',
     1,
     /its guests are silent/,
     neighbour().copy({ container: 'web', vmid: 1_000_102, supersedes: 'pve1/102@0' }),
   ],
-  // The machine's own address.
-  ['its address answers a ping', 0, /10\.0\.0\.11 answers a ping/, pinged(dead())],
-  ['its address answers a ping, and the fence says off', 0, /answers a ping/, pinged(fenced())],
+  // The node's own address.
+  ['the node responds to a ping', 0, /10\.0\.0\.11 answers a ping/, pinged(dead())],
+  ['the node responds to a ping, and the fence reports off', 0, /answers a ping/, pinged(fenced())],
   [
-    'its address answers a ping, and a person has been there',
+    'the node responds to a ping, and an operator has confirmed it off',
     0,
     /answers a ping/,
     pinged(dead().reads('pve1', 'off', 'manual', NOW - HOUR)),
   ],
-  ['its address is as silent', 1, /its API and its guests are silent, and so is 10\.0\.0\.11/, dead()],
   [
-    'its address was not pinged',
+    'the node does not respond to a ping either',
+    1,
+    /its API and its guests are silent, and so is 10\.0\.0\.11/,
+    dead(),
+  ],
+  [
+    'the node was not pinged',
     1,
     /its guests are silent$/,
     dead().but((w) => void (w.node('pve1').pingAnswers = null)),
   ],
-  // The length of the silence, and whether this runner can know it.
-  ['it was seen a moment ago', 0, /silent for 59 s only/, silent(MIN_OFFLINE_MS - 1000)],
+  // How long the node has not responded, and whether this host can know that.
+  ['the node was seen a moment ago', 0, /silent for 59 s only/, silent(MIN_OFFLINE_MS - 1000)],
   [
-    'it has been silent for long enough',
+    'the node has not responded for long enough',
     1,
     /offline, as 2 other nodes with quorum say/,
     silent(MIN_OFFLINE_MS),
   ],
   [
-    'nobody has watched',
+    'there was no earlier poll',
     0,
     /for how long has not been watched/,
     dead().but((w) => void (w.state.silent = {})),
   ],
-  ['the last look was too long ago', 0, /has not been watched/, silent(HOUR, NOW - HOUR)],
+  ['the last poll was too long ago', 0, /has not been watched/, silent(HOUR, NOW - HOUR)],
   [
-    'the last look is of the future, the clock was set back',
+    'the last poll is in the future, because the clock was set back',
     0,
     /has not been watched/,
     silent(HOUR, NOW + HOUR),
   ],
-  ['a fence needs no watching', 3, /says off/, fenced().but((w) => void (w.state.silent = {}))],
+  ['a fence needs no earlier polls', 3, /says off/, fenced().but((w) => void (w.state.silent = {}))],
   [
-    'fewer than half of the canaries answer',
+    'fewer than half of the canaries respond',
     0,
     /only 0 of 2 canaries answer/,
     dead().but((w) => w.observation.canaries.splice(0, 2, probeOf('silent'), probeOf('silent'))),
@@ -272,30 +282,35 @@ const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
     dead().but((w) => void (w.view.quorate = false)),
   ],
   [
-    'its API has not been asked',
+    'the node’s API was not queried',
     0,
     /has not been asked/,
     dead().but((w) => void (w.node('pve1').apiAnswers = null)),
   ],
-  ['the node is in no list', 0, /not in the cluster's list/, dead().but((w) => w.view.nodes.shift())],
+  [
+    'the node is not listed in the cluster',
+    0,
+    /not in the cluster's list/,
+    dead().but((w) => w.view.nodes.shift()),
+  ],
   ['stand-alone', 0, /proves nothing/, dead().but((w) => void (w.view.standalone = true))],
   [
-    'all of its cluster is silent',
+    'no node of its cluster responds',
     0,
     /nothing of cluster home can be seen/,
     dead().but((w) => Object.assign(w.view, { via: null, quorate: false, remembered: NOW })),
   ],
-  // P3: a fence has read back off.
-  ['a fence says off', 3, /http says off/, fenced()],
+  // Fenced: a fence device has reported power off.
+  ['a fence reports off', 3, /http says off/, fenced()],
   [
-    'the fence of a stand-alone node says off',
+    'the fence of a stand-alone node reports off',
     3,
     /says off/,
     fenced().but((w) => void (w.view.standalone = true)),
   ],
-  ['a fence says off, but something answers', 0, /something answers/, fenced().answers('dns', 'ok')],
-  ['the fence says on', 1, /offline, .*; http says that it has power/, dead().reads('pve1', 'on')],
-  ['the fence says nothing', 1, /offline/, dead().reads('pve1', 'unknown')],
+  ['a fence reports off, but something responds', 0, /something answers/, fenced().answers('dns', 'ok')],
+  ['the fence reports on', 1, /offline, .*; http says that it has power/, dead().reads('pve1', 'on')],
+  ['the fence reports an unknown state', 1, /offline/, dead().reads('pve1', 'unknown')],
   [
     'two fences that contradict each other',
     0,
@@ -303,13 +318,13 @@ const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
     fenced().reads('pve1', 'on', 'redfish'),
   ],
   [
-    '… but a person has looked',
+    'two fences contradict each other, but an operator has confirmed the node off',
     3,
     /manual says off/,
     fenced().reads('pve1', 'on', 'redfish').reads('pve1', 'off', 'manual'),
   ],
-  ['the second fence is silent', 3, /http says off/, fenced().reads('pve1', 'unknown', 'redfish')],
-  ['another node’s fence says off', 1, /offline/, dead().reads('pve2', 'off')],
+  ['the second fence does not respond', 3, /http says off/, fenced().reads('pve1', 'unknown', 'redfish')],
+  ['another node’s fence reports off', 1, /offline/, dead().reads('pve2', 'off')],
   [
     'the fence was read too long ago',
     1,
@@ -317,19 +332,29 @@ const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
     dead().reads('pve1', 'off', 'http', NOW - MAX_READ_AGE_MS - 1),
   ],
   ['the fence was read in the future', 1, /offline/, dead().reads('pve1', 'off', 'http', NOW + HOUR)],
-  ['a person’s word, an hour old', 3, /manual says off/, dead().reads('pve1', 'off', 'manual', NOW - HOUR)],
-  ['two votes: one node is dead', 0, /only 1 other vote/, new World(['pve1', 'pve2']).has().dies('pve1')],
+  [
+    'an operator’s confirmation is an hour old',
+    3,
+    /manual says off/,
+    dead().reads('pve1', 'off', 'manual', NOW - HOUR),
+  ],
+  [
+    'two votes, and one node has failed',
+    0,
+    /only 1 other vote/,
+    new World(['pve1', 'pve2']).has().dies('pve1'),
+  ],
   ['its plug reads off, and its witness reaches it', 0, /the other node reaches it/, witnessed('online')],
   ['its plug reads off, and its witness is unclear', 0, /does not confirm/, witnessed('unclear')],
   ['its plug reads off, and its witness cannot reach it', 3, /says off/, witnessed('unreachable')],
   ['two votes, fenced', 3, /says off/, new World(['pve1', 'pve2']).has().dies('pve1').reads('pve1', 'off')],
 ];
 for (const [what, level, rests, w] of rows)
-  test(`P${level}: ${what}`, () => {
+  test(`proof level ${level}: ${what}`, () => {
     const found = proof(w);
     assert.equal(found.level, level, found.rests.join('; '));
     assert.match(found.rests.join('; '), rests);
-    assert.equal(found.raise.length === 0, level >= 2, 'what would raise it is said below P2');
+    assert.equal(found.raise.length === 0, level >= 2, 'only a level below stopped names a way to raise it');
   });
 
 test('every row of the truth table decides at least one of these', () => {
@@ -340,7 +365,7 @@ test('every row of the truth table decides at least one of these', () => {
   );
 });
 
-test('a stand-alone node that corosync would call online is dead when it is silent', () => {
+test('an unresponsive stand-alone node is not online, whatever corosync would report', () => {
   const w = dead().but((x) => {
     x.view.standalone = true;
     x.node('pve1').online = true;
@@ -348,22 +373,22 @@ test('a stand-alone node that corosync would call online is dead when it is sile
   assert.deepEqual(proof(w).rests, ['stand-alone node pve1 is silent, which proves nothing']);
 });
 
-test('an answering address speaks only against a node that is believed dead', () => {
+test('a responding address only counts against a node that is reported offline', () => {
   assert.equal(proof(stopped(), [probeOf('ok')]).level, 2);
   assert.equal(proof(dead(), [probeOf('silent'), probeOf('ok')]).level, 0);
 });
 
-test('the inventory’s words and their levels', () => {
+test('each proof setting of the inventory maps to its level', () => {
   const levels = (identity: 'new-vmid' | 'same-vmid'): number[] =>
     (['fenced', 'stopped', 'offline-accepted'] as const).map((asked) =>
       requiredLevel({ proof: asked, identity }),
     );
   assert.deepEqual(levels('new-vmid'), [3, 2, 1]);
-  // A node that is only cut off would run on, and nobody would see it.
+  // A node that is only cut off would keep running unnoticed.
   assert.deepEqual(levels('same-vmid'), [3, 2, 2]);
 });
 
-test('P2 is enough where a fence is needed: a living node alone can give it', () => {
+test('stopped is enough where a fence is required, because only an online node can prove it', () => {
   const accepted = (['fenced', 'stopped', 'offline-accepted'] as const).map((asked) =>
     ([0, 1, 2, 3] as const).filter((level) =>
       isProofSufficient({ level }, { proof: asked, identity: 'new-vmid' }),
@@ -378,7 +403,7 @@ test('P2 is enough where a fence is needed: a living node alone can give it', ()
   assert.ok(ofTheDead.every((w) => proof(w).level !== 2));
 });
 
-test('--explain says for every copy its level, and what would raise one that is good enough, too', () => {
+test('--explain shows each copy’s proof, and how to raise even a sufficient one', () => {
   const w = dead()
     .copy()
     .entry('dns', { failover: { proof: 'offline-accepted' } })
@@ -400,7 +425,7 @@ test('--explain says for every copy its level, and what would raise one that is 
   );
 });
 
-test('a virtual machine that is being saved is not said to have no interface', () => {
+test('the proof for a VM that is being backed up does not claim that it has no interface', () => {
   const w = stopped().but((x) => {
     const [detail] = x.view.details;
     assert.ok(detail !== undefined);

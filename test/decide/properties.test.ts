@@ -67,7 +67,7 @@ function boldness({ kind }: Decision): number {
   return { none: 0, wait: 0, blocked: 0, start: 1, restart: 1, failover: 2 }[kind];
 }
 
-test('deciding is a pure function: frozen input, and the same bytes twice', () => {
+test('deciding is pure: frozen input gives the same output twice', () => {
   fc.assert(
     fc.property(facts, (f) => {
       const { inventory, observation, state, now, busy, pendingCopies } = build(f);
@@ -81,12 +81,12 @@ test('deciding is a pure function: frozen input, and the same bytes twice', () =
   );
 });
 
-/** Each of these makes the runner see less than it did. Returns the world. */
+/** Each of these removes some evidence. Returns the world. */
 const losses: Readonly<Record<string, (w: World) => World>> = {
-  'a canary is silent': (w) => w.but(() => w.observation.canaries.splice(0, 1, probeOf('silent'))),
-  'all canaries are silent': (w) =>
+  'a canary does not respond': (w) => w.but(() => w.observation.canaries.splice(0, 1, probeOf('silent'))),
+  'no canary responds': (w) =>
     w.but(() => w.observation.canaries.splice(0, 2, probeOf('silent'), probeOf('silent'))),
-  'the neighbours fail': (w) => {
+  'the other guests fail': (w) => {
     for (const name of Object.keys(w.guests)) if (name !== 'dns') w.answers(name, 'silent');
     return w;
   },
@@ -106,12 +106,12 @@ const losses: Readonly<Record<string, (w: World) => World>> = {
     }),
   'fences are not read': (w) => w.but(() => void (w.view.fences = [])),
   'HA is not read': (w) => w.but(() => void (w.view.haProblem = 'HA entries: 403')),
-  'whether a guard may be set is not read': (w) => w.but(() => void (w.view.mayGuard = null)),
+  'the privilege for an autostart block is not read': (w) => w.but(() => void (w.view.mayGuard = null)),
   'backups are not read': (w) => w.but(() => void (w.observation.backups = [])),
   'storages are not read': (w) => w.but(() => void (w.view.storages = [])),
-  'the APIs of dead nodes were not asked': (w) =>
+  'the APIs of failed nodes were not queried': (w) =>
     w.but(() => w.view.nodes.forEach((n) => (n.apiAnswers = n.apiAnswers === true ? true : null))),
-  'the view has grown old': (w) => w.but(() => void (w.now += MINUTE)),
+  'the view is stale': (w) => w.but(() => void (w.now += MINUTE)),
 };
 for (const [what, lose] of Object.entries(losses))
   test(`less evidence never makes a decision bolder: ${what}`, () => {
@@ -122,14 +122,14 @@ for (const [what, lose] of Object.entries(losses))
         // A container in an unknown state can't be restarted in place any more, but may be moved. That is a larger step, but it
         // has to pass all the gates of a failover, so it is only compared with those.
         const step = full.kind === 'restart' || full.kind === 'start' ? 2 : boldness(full);
-        // If the cluster's word is no longer enough, the node is powered off first, and no cooldown delays that.
+        // If the proof "unreachable" is no longer available, the node is fenced first, and no cooldown delays that.
         if (full.why.startsWith('cooldown: ') && (less.action?.fence.length ?? 0) > 0) return;
         assert.ok(boldness(less) <= step, `${full.kind}: ${full.why} → ${less.kind}: ${less.why}`);
       }),
     );
   });
 
-test('an answering address never lets a dead node be proven dead, by whatever evidence', () => {
+test('a node is never proven off while one of its addresses responds', () => {
   fc.assert(
     fc.property(facts, fc.constantFrom('ok' as const, 'refused' as const), (f, service) => {
       const w = build({ ...f, dead: true, service });
@@ -146,7 +146,7 @@ test('an answering address never lets a dead node be proven dead, by whatever ev
   );
 });
 
-test('… and so nothing of it is ever failed over, by hand or not', () => {
+test('a guest whose address responds is never failed over from an offline node, even manually', () => {
   fc.assert(
     fc.property(facts, (f) => {
       const w = build({ ...f, dead: true, copied: false, service: 'refused' });
@@ -156,7 +156,7 @@ test('… and so nothing of it is ever failed over, by hand or not', () => {
   );
 });
 
-test('a failover that is decided has proven every copy, or fences it, or stops it first', () => {
+test('every failover has a proof for each copy, or fences or stops it first', () => {
   fc.assert(
     fc.property(facts, fc.boolean(), (f, byHand) => {
       const w = build(f);
@@ -180,7 +180,7 @@ test('a failover that is decided has proven every copy, or fences it, or stops i
   );
 });
 
-test('an inconclusive verdict never moves a count', () => {
+test('an inconclusive verdict never changes a count', () => {
   fc.assert(
     fc.property(facts, fc.integer({ min: 0, max: 10 * MINUTE }), (f, later) => {
       const w = losses['no node with quorum answers']?.(build({ ...f, service: 'silent' }));
@@ -189,7 +189,7 @@ test('an inconclusive verdict never moves a count', () => {
       assert.equal(verdict.kind, 'inconclusive');
       const record = w.state.containers['dns'] ?? emptyGuestState();
       const { firstFailureAt } = record;
-      // Between two runs that are far apart the container may have answered, so the time of the first failure is no count.
+      // Between two runs that are far apart the guest may have recovered, so the time of the first failure is not compared.
       const after = {
         ...updateCounts(record, verdict, w.container(), NOW + later),
         verdict: null,

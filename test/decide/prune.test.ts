@@ -25,7 +25,7 @@ function kept(times: readonly string[], policy: Partial<RetentionPolicy>): strin
   return times.filter((_, index) => marks[index] !== null);
 }
 
-test('last: the newest, whatever their distance', () => {
+test('last: keeps the newest, however far apart', () => {
   assert.deepEqual(kept(['2026-11-22T12:00', '2026-11-22T11:59', '2026-11-01T00:00'], { last: 2 }), [
     '2026-11-22T12:00',
     '2026-11-22T11:59',
@@ -43,7 +43,7 @@ test('daily: the newest of each day; days without backups do not count', () => {
   assert.deepEqual(kept(times, { daily: 3 }), ['2026-11-22T23:59', '2026-11-20T12:00', '2026-11-10T12:00']);
 });
 
-test('hourly, monthly, yearly', () => {
+test('hourly, monthly, yearly: keeps the newest of each period', () => {
   const times = [
     '2026-11-22T12:30',
     '2026-11-22T12:00',
@@ -77,7 +77,7 @@ const Recorded = z.array(
 );
 const Preview = z.object({ data: z.array(z.looseObject({ ctime: z.number(), mark: z.string() })) });
 
-test('the same as a genuine PVE marks (recording 8/05)', () => {
+test('marks the same backups as a real PVE (recording 8/05)', () => {
   const file = 'test/contract/recordings/8/05-restore.json';
   const entry = Recorded.parse(JSON.parse(readFileSync(file, 'utf8'))).find(
     ({ name }) => name === 'prunebackups dry-run',
@@ -108,7 +108,7 @@ const anyTimes = fc
   .uniqueArray(fc.integer({ min: 0, max: 400 * 24 }), { maxLength: 60 })
   .map((hours) => hours.toSorted((a, b) => a - b).map((h) => NOW - h * HOUR));
 
-test('whatever the times: no more than the policy’s sum, the newest always, and a second pruning removes nothing', () => {
+test('for any times, keeps the newest and at most the policy’s sum, and is idempotent', () => {
   fc.assert(
     fc.property(anyTimes, anyPolicy, (times, policy) => {
       const marks = retainingRules(times, policy);
@@ -125,7 +125,7 @@ test('whatever the times: no more than the policy’s sum, the newest always, an
   );
 });
 
-test('days are counted as a person would: the newest of the newest N days', () => {
+test('daily keeps the newest backup of each of the newest N days', () => {
   fc.assert(
     fc.property(anyTimes, fc.integer({ min: 1, max: 9 }), (times, daily) => {
       const marks = retainingRules(times, keep({ daily }));
@@ -172,7 +172,7 @@ function whyKept(backup: BackupView, patch: Partial<PruneRules> = {}): string {
   return entry.why;
 }
 
-test('what the policy does not keep is removed', () => {
+test('removes the backups that the policy does not keep', () => {
   const entries = prunePlan([ours(60), ours(10), ours(30)], rules());
   assert.deepEqual(
     entries.map((e) => [e.backup.volid, e.remove]),
@@ -189,36 +189,36 @@ const spared: readonly (readonly [string, RegExp, BackupView, Partial<PruneRules
   ['protected', /^protected$/, ours(90, { protected: true })],
   ['in use', /in use by an operation/, ours(90), { inUse: new Set(['nas:backup/ct101-90min']) }],
   [
-    'in use from another cluster, which calls the storage otherwise',
+    'in use by another cluster, which has another name for the storage',
     /in use by an operation/,
     ours(90),
     { inUse: new Set(['backups:backup/ct101-90min']) },
   ],
   ['not finished', /not finished: x/, ours(90, { unfinished: 'x' })],
-  ['of the future', /in the future/, ours(-90)],
+  ['dated in the future', /in the future/, ours(-90)],
   ['of a retired copy', /retired copy \(epoch 0\)/, ours(90), { current: copy }],
-  ['of another container', /of another guest/, ours(90, { archived: archivedOf({ macs: ['AA'] }) })],
-  ['of the other kind', /of a virtual machine with that vmid/, ours(90, { type: 'qemu' })],
+  ['of another guest', /of another guest/, ours(90, { archived: archivedOf({ macs: ['AA'] }) })],
+  ['of the other guest type', /of a virtual machine with that vmid/, ours(90, { type: 'qemu' })],
   [
-    'of whom is not known: not read',
+    'of an unknown guest, because it cannot be read',
     /cannot be read/,
     ours(90, { archived: null, problem: 'it cannot be read' }),
   ],
-  ['of whom is not known: no MAC known', /no MAC address is known/, ours(90), { macs: [] }],
+  ['of an unknown guest, because no MAC address is known', /no MAC address is known/, ours(90), { macs: [] }],
   ['failed its verification', /its verification failed/, ours(90, { verification: 'failed' })],
-  ['made by others', /not made by ProxWarden/, backupOf({ minutes: 90, notes: 'nightly' })],
+  ['not created by ProxWarden', /not made by ProxWarden/, backupOf({ minutes: 90, notes: 'nightly' })],
   [
-    'with our notes of another container',
+    'with our notes for another guest',
     /not made by ProxWarden/,
     ours(90, { notes: OURS.replace('dns', 'web') }),
   ],
   [
-    'with our notes of another copy',
+    'with our notes for another copy',
     /not made by ProxWarden/,
     ours(90, { notes: OURS.replace('epoch 0', 'epoch 3') }),
   ],
   [
-    'a person’s restore of our copy, backed up',
+    'of a manual restore of our copy',
     /it is of dns, epoch 1 \(CT 1000101\)/,
     ours(90, { archived: archivedOf({ lineage: lineOf() }) }),
   ],
@@ -226,7 +226,7 @@ const spared: readonly (readonly [string, RegExp, BackupView, Partial<PruneRules
 for (const [what, why, backup, patch] of spared)
   test(`never removed: ${what}`, () => assert.match(whyKept(backup, patch), why));
 
-test('with --all what others made counts and is removed by the same policy', () => {
+test('with --all the policy also applies to backups that ProxWarden did not create', () => {
   const nightly = [15, 25].map((minutes) => backupOf({ minutes, notes: 'nightly' }));
   const removed = prunePlan([...nightly, ours(10), ours(20)], rules({ all: true, keep: keep({ last: 2 }) }))
     .filter((e) => e.remove)
@@ -234,7 +234,7 @@ test('with --all what others made counts and is removed by the same policy', () 
   assert.deepEqual(removed, [NOW - 20 * MINUTE, NOW - 25 * MINUTE]);
 });
 
-test('what is spared does not count: the policy keeps its number of the others', () => {
+test('exempt backups do not count toward the policy', () => {
   const entries = prunePlan([ours(10, { protected: true }), ours(20), ours(30)], rules());
   assert.deepEqual(
     entries.map((e) => e.remove),
@@ -242,7 +242,7 @@ test('what is spared does not count: the policy keeps its number of the others',
   );
 });
 
-test('the one that a failover would use stays, although the policy does not keep it', () => {
+test('keeps the backup that a failover would use, even against the policy', () => {
   const guest = containerOf({ backup: { requireVerified: true } });
   const entries = prunePlan([ours(10), ours(20, { verification: 'ok' }), ours(30)], rules({ guest }));
   assert.deepEqual(
@@ -251,7 +251,7 @@ test('the one that a failover would use stays, although the policy does not keep
   );
 });
 
-test('too old for a failover, it is still the newest usable one: a person may accept its age', () => {
+test('keeps the newest usable backup even if it is too old, because an operator may accept its age', () => {
   const guest = containerOf({ backup: { requireVerified: true } });
   const old = [60, 61].map((hours) => ours(hours * 60, { verification: 'ok' }));
   const entries = prunePlan([ours(10), ...old], rules({ guest }));
@@ -282,7 +282,7 @@ const anyBackup = fc
     backupOf({ ...rest, notes: mine ? OURS : '', archived: archivedOf({ macs, lineage }) }),
   );
 
-test('whatever there is: only our own, sound or not, of the current copy, unprotected; the newest usable one stays', () => {
+test('for any list, removes only our own unprotected backups of the current copy, and never the newest usable one', () => {
   fc.assert(
     fc.property(fc.array(anyBackup, { maxLength: 25 }), anyPolicy, fc.boolean(), (backups, policy, all) => {
       const entries = prunePlan(backups, rules({ keep: policy, all }));
@@ -323,7 +323,7 @@ test('a day in the policy is a UTC day', () => {
   ]);
 });
 
-test('backups of copies that were handed over whole are older ones of the same data', () => {
+test('backups of copies that were moved without data loss count as older backups of the same data', () => {
   const current = copyOf({ vmid: 2_000_101, node: 'pve3', epoch: 2, since: NOW - 2 * HOUR });
   const first = lineOf({ epoch: 1, vmid: 1_000_101, supersedes: 'pve1/101@0', at: NOW - 4 * HOUR });
   const line = lineOf({
@@ -361,24 +361,24 @@ test('backups of copies that were handed over whole are older ones of the same d
       .filter((e) => e.remove)
       .map((e) => e.backup.volid.replace('nas:backup/', ''));
   };
-  // Backups that were made of a copy after it was left are nowhere else, so those of 90 and 200 minutes ago stay.
+  // Backups that were made of a copy after its move hold unique data, so those of 90 and 200 minutes ago stay.
   assert.deepEqual(removed({ ...first, whole: 'yes' }), [
     'ct2000101-60min',
     'ct1000101-121min',
     'ct101-241min',
   ]);
   const more = ['ct2000101-60min', 'ct1000101-121min'];
-  assert.deepEqual(removed(first), more, 'a dead node was left with more');
+  assert.deepEqual(removed(first), more, 'the copy on a failed node had more data');
   assert.deepEqual(removed({ ...first, whole: 'yes', phase: 'restored' }), more, 'it has never been started');
   const attempt = lineOf({ ...first, vmid: 3_000_101, whole: 'yes' });
   assert.deepEqual(
     removed(first, made(1, 3_000_101, 70, attempt)),
     more,
-    'another one of its epoch was whole',
+    'only another copy of its epoch was complete',
   );
 });
 
-test('a dead node’s backups up to the one that was restored are older ones of the same data; later ones stay', () => {
+test('a failed node’s backups are pruned up to the restored one, and later ones are kept', () => {
   const volid = (day: number): string => `nas:backup/vzdump-lxc-101-2026_11_${day}-20_00_00.tar.zst`;
   const line = lineOf({ source: volid(20), at: NOW - DAY });
   const current = copyOf({ vmid: 1_000_101, node: 'pve2', epoch: 1, since: NOW - DAY });

@@ -1,4 +1,4 @@
-/** After which runs it is enough to ask the services, for the rest of the minute. */
+/** Tests after which runs it is enough to check only the services for the rest of the minute. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nextUsefulPollMs, guestsIfAllHealthy } from '../../lib/decide/health/next-poll.ts';
@@ -13,11 +13,11 @@ function asked(w: World): string[] | null {
   return found === null ? null : found.map(({ name }) => name);
 }
 
-test('when all is well, those that answer are asked', () => {
+test('checks only the services when everything is healthy', () => {
   assert.deepEqual(asked(settled()), ['dns']);
 });
 
-test('what a person has stopped is not asked for', () => {
+test('does not check a guest that was stopped manually', () => {
   const stopped = settled()
     .has({ name: 'web', vmid: 102 })
     .answers('web', 'silent')
@@ -27,19 +27,19 @@ test('what a person has stopped is not asked for', () => {
 });
 
 const TROUBLE: Readonly<Record<string, (w: World) => unknown>> = {
-  'a service does not answer': (w) => w.answers('dns', 'refused'),
-  'it has only just come back': (w) => w.record('dns', { successes: 1 }),
-  'it still counts as down': (w) => w.record('dns', { down: true }),
-  'a node is offline, though nothing of ours runs there': (w) => w.dies('pve3'),
-  'the API of a node is silent': (w) => Object.assign(w.node('pve3'), { apiAnswers: false }),
+  'a service fails its check': (w) => w.answers('dns', 'refused'),
+  'a guest has only just recovered': (w) => w.record('dns', { successes: 1 }),
+  'a guest still counts as down': (w) => w.record('dns', { down: true }),
+  'a node without protected guests is offline': (w) => w.dies('pve3'),
+  'the API of a node does not respond': (w) => Object.assign(w.node('pve3'), { apiAnswers: false }),
   'there is no quorum': (w) => Object.assign(w.view, { quorate: false }),
 };
 for (const [what, change] of Object.entries(TROUBLE))
-  test(`whole runs go on when ${what}`, () => {
+  test(`full runs continue when ${what}`, () => {
     assert.equal(asked(settled().but(change)), null);
   });
 
-test('what is being counted is looked at again after half an interval, what has a grace when that is over, and nothing else', () => {
+test('polls again after half an interval while counting, at the end of a grace period, and not otherwise', () => {
   const after = (w: World): number =>
     nextUsefulPollMs(w.inventory, { decisions: w.decisions(), state: w.state }, NOW);
   const failing = (): World =>

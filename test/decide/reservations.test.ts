@@ -1,4 +1,4 @@
-/** Tests the room that is reserved for copies beyond the memory in use, and whose turn it is. */
+/** Tests the resources that are reserved for copies beyond the memory in use, and the order of restores. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { existingReservations } from '../../lib/decide/target/reservations.ts';
@@ -41,13 +41,13 @@ function copied(ago: number): World {
   return w;
 }
 
-test('a copy of the last hour keeps its whole limit, however little it uses yet', () => {
+test('a copy from the last hour reserves its whole memory limit', () => {
   assert.equal(memoryOf(copied(MINUTE)), 0.75);
   assert.equal(memoryOf(copied(HOUR)), 0);
   assert.equal(memoryOf(copied(-HOUR)), 0.75, 'the clock was set back');
 });
 
-test('on a node that has just booted, stopped guests may be about to start', () => {
+test('stopped guests reserve memory on a node that has just booted', () => {
   const w = world()
     .runs('pve2', 300, { memMax: 2 * GIB })
     .stops('pve2', 300, { onboot: true });
@@ -55,7 +55,7 @@ test('on a node that has just booted, stopped guests may be about to start', () 
   w.node('pve2').uptimeSeconds = 60;
   assert.equal(memoryOf(w), 2);
   w.changeDetail('pve2', 300, { onboot: false });
-  assert.equal(memoryOf(w), 0, 'its config says that it does not');
+  assert.equal(memoryOf(w), 0, 'its config has no autostart');
   const standby = world()
     .runs('pve2', 999_100_101, { memMax: 2 * GIB, tags: ['proxwarden-standby'] })
     .stops('pve2', 999_100_101, { onboot: true });
@@ -63,7 +63,7 @@ test('on a node that has just booted, stopped guests may be about to start', () 
   assert.equal(memoryOf(standby), 0, 'a standby waits for a failover');
 });
 
-test('an operation under way keeps what it takes, less what its copy uses already', () => {
+test('a running operation reserves its memory, less what its copy already uses', () => {
   const w = world();
   assert.equal(memoryOf(w, [coming()]), 4);
   w.runs('pve2', 1_000_102, { memMax: 4 * GIB, memUsed: GIB });
@@ -71,14 +71,14 @@ test('an operation under way keeps what it takes, less what its copy uses alread
   assert.equal(memoryOf(w, [coming({ takes: null })]), 0, 'a journal of an earlier version');
 });
 
-test('its disks are kept until its restore is over; then the storage itself says so', () => {
+test('an operation reserves disk space until its restore is over', () => {
   const local = (copy: PendingCopy): number | undefined =>
     existingReservations(world().observation, [copy]).get('home/pve2/local');
   assert.equal(local(coming()), 30 * GIB);
   assert.equal(local(coming({ restoring: false })), undefined);
 });
 
-test('what another process is about to put there is not given to a second', () => {
+test('resources that another process has reserved are not assigned again', () => {
   const w = dueWorld()
     .entry('dns', { nodes: [PVE2] })
     .uses('pve1', 101, GIB);
@@ -89,7 +89,7 @@ test('what another process is about to put there is not given to a second', () =
   assert.match(why, /pve2: it has 0 B of memory free \(beside 15 GiB promised to others\)/);
 });
 
-test('at the limit it waits for its turn, and takes its room all the same', () => {
+test('at the restore limit a failover waits, and still reserves its resources', () => {
   const w = dueWorld().entry('dns', { nodes: [PVE2], priority: 1 });
   w.has({ name: 'late', vmid: 105, nodes: [PVE2] })
     .answers('late', 'silent')
@@ -111,7 +111,7 @@ test('at the limit it waits for its turn, and takes its room all the same', () =
   );
   assert.equal(gates.at(-1)?.flip, 'the next run goes on');
   assert.match(w.decides('late').why, /pve2: it has 512 MiB of memory free \(beside 5 GiB promised/);
-  assert.equal(w.decides('dns', { mode: 'by-hand' }).kind, 'failover', 'a person waits for nobody');
+  assert.equal(w.decides('dns', { mode: 'by-hand' }).kind, 'failover', 'a manual failover does not wait');
 });
 
 const limits = { restoresPerNode: 1, restoresPerStorage: 2 };
@@ -147,13 +147,13 @@ const turns: readonly (readonly [string, readonly PendingCopy[], RegExp | null])
   ],
 ];
 for (const [what, others, expected] of turns)
-  test(`whose turn it is, with ${what} under way`, () => {
+  test(`the restore queue, with ${what} in progress`, () => {
     const why = whyRestoreWaits(limits, others, PVE2, 'home/nas');
     if (expected === null) assert.equal(why, null);
     else assert.match(why ?? '', expected);
   });
 
-test('where it is prepared ahead, there may be one more for each place', () => {
+test('one more failover per restore slot may be prepared in advance', () => {
   const next = coming({ container: 'db', turn: false });
   const why = (...others: PendingCopy[]): string | null =>
     whyPreparationWaits(limits, others, PVE2, 'home/nas');
@@ -168,7 +168,7 @@ test('where it is prepared ahead, there may be one more for each place', () => {
   assert.ok(!preparesAhead({ sourceAlive: false, retire: 'config-moved' }));
 });
 
-test('operations that make no copy, or have ended, are not under way', () => {
+test('operations that create no copy, or have ended, reserve nothing', () => {
   const { action } = dueWorld().decides();
   assert.ok(action !== null);
   const data = {

@@ -31,11 +31,11 @@ function kinds(w: World): Record<string, string> {
   return Object.fromEntries(w.decisions().map(({ container, kind }) => [container, kind]));
 }
 
-test('of several that fail one is restarted at a time', () => {
+test('restarts one failing guest at a time', () => {
   assert.deepEqual(kinds(failing()), { cloud: 'restart', db: 'wait', dns: 'wait', wiki: 'wait' });
 });
 
-test('what refuses comes before what sends an error page', () => {
+test('restarts a guest that refuses connections before one that sends an error page', () => {
   assert.deepEqual(kinds(failing(['cloud', 'dns', 'wiki'])), {
     cloud: 'wait',
     db: 'restart',
@@ -44,14 +44,14 @@ test('what refuses comes before what sends an error page', () => {
   });
 });
 
-test('also while it is still being counted out, but not when a person holds it', () => {
+test('waits for a refusing guest that is still being counted, unless it is in maintenance', () => {
   const w = failing(['cloud', 'dns', 'wiki']).record('db', { failures: 1 });
   assert.equal(kinds(w)['cloud'], 'wait');
   w.state.maintenance['db'] = { since: NOW, until: null, by: 'anna', reason: '' };
   assert.equal(kinds(w)['cloud'], 'restart');
 });
 
-test('the next one waits for a restart that is under way, and not for ever', () => {
+test('the next restart waits a limited time for a running one', () => {
   const w = failing().record('db', { restartedAt: NOW - MINUTE });
   w.busy.set('db', 'op-1');
   assert.deepEqual(kinds(w), { cloud: 'wait', db: 'none', dns: 'wait', wiki: 'wait' });
@@ -59,7 +59,7 @@ test('the next one waits for a restart that is under way, and not for ever', () 
   assert.equal(kinds(w)['cloud'], 'restart');
 });
 
-test('what sends an error page is not moved while another one is about to be', () => {
+test('does not move a guest that sends an error page while another guest is about to be moved', () => {
   const w = failing(['cloud', 'dns', 'wiki']);
   for (const name of NAMES) w.record(name, { restartedAt: NOW - 5 * MINUTE });
   w.limits = { ...w.limits, failoversPerRun: 1 };

@@ -23,7 +23,7 @@ function unchanged(of: typeof isStoppedCacheValid, status: string, change: Chang
   return of(known, guest, lists, NOW);
 }
 
-test('nothing has changed: neither an older copy that rests nor the one that runs is read', () => {
+test('neither an unchanged older copy nor the unchanged current copy is read again', () => {
   assert.ok(unchanged(isStoppedCacheValid, 'stopped', {}));
   assert.ok(unchanged(isRunningCacheValid, 'running', {}));
 });
@@ -31,12 +31,12 @@ test('nothing has changed: neither an older copy that rests nor the one that run
 const CHANGES: readonly (readonly [string, Change])[] = [
   ['it was read an hour ago', { known: { readAt: NOW - 60 * MINUTE } }],
   ['the clock was set back', { known: { readAt: NOW + MINUTE } }],
-  ['its vmid is a virtual machine’s now', { guest: { type: 'qemu' } }],
+  ['its vmid now belongs to a VM', { guest: { type: 'qemu' } }],
   ['it is locked', { guest: { lock: 'backup' } }],
-  ['its tags are others', { guest: { tags: ['a'] } }],
-  ['its node is silent', { node: { apiAnswers: false } }],
+  ['its tags have changed', { guest: { tags: ['a'] } }],
+  ['its node does not respond', { node: { apiAnswers: false } }],
   ['its node has booted since', { node: { uptimeSeconds: 300 } }],
-  ['the HA manager has it', { ha: [{ sid: 'ct:101', state: 'disabled', group: null, comment: '' }] }],
+  ['it has an HA entry', { ha: [{ sid: 'ct:101', state: 'disabled', group: null, comment: '' }] }],
 ];
 for (const [what, change] of CHANGES)
   test(`read again: ${what}`, () => {
@@ -44,7 +44,7 @@ for (const [what, change] of CHANGES)
     assert.ok(!unchanged(isRunningCacheValid, 'running', change));
   });
 
-test('read again: an older copy that runs, by the list or by its interface, and a current one that does not', () => {
+test('read again: an older copy that is listed as running or has an interface, and a current copy that is stopped', () => {
   assert.ok(!unchanged(isStoppedCacheValid, 'running', {}));
   assert.ok(!unchanged(isStoppedCacheValid, 'stopped', { node: { netstat: [101] } }));
   assert.ok(!unchanged(isStoppedCacheValid, 'stopped', { node: { netstat: null } }));

@@ -63,29 +63,38 @@ function stores(patch: Partial<StorageView>): StorageView[] {
 
 const NOTHING: readonly (readonly [string, Row])[] = [
   ['an ordinary container', {}],
-  ['protection: the undo lifts it', { archived: { protection: true } }],
+  ['protection, which a rollback lifts', { archived: { protection: true } }],
   [
-    'a folder that every node has, by the shell',
+    'a directory that every node has, via the shell',
     { mounts: [{ ...BIND, options: { shared: '1' } }], failover: { restoreVia: 'shell' } },
   ],
-  ['another disk of its own, in the backup', { mounts: [mountOf()] }],
-  ['a privileged one with the right', { archived: { privileged: true }, target: { maySysModify: true } }],
-  ['a privileged one, the right unknown', { archived: { privileged: true }, target: { maySysModify: null } }],
-  ['a privileged one by the shell', { archived: { privileged: true }, failover: { restoreVia: 'shell' } }],
+  ['an additional disk that is in the backup', { mounts: [mountOf()] }],
   [
-    'raw lines by the shell',
+    'a privileged container, with Sys.Modify',
+    { archived: { privileged: true }, target: { maySysModify: true } },
+  ],
+  [
+    'a privileged container, with unknown privileges',
+    { archived: { privileged: true }, target: { maySysModify: null } },
+  ],
+  [
+    'a privileged container via the shell',
+    { archived: { privileged: true }, failover: { restoreVia: 'shell' } },
+  ],
+  [
+    'raw lines via the shell',
     { archived: { raw: [{ key: 'lxc.idmap', value: 'u' }] }, failover: { restoreVia: 'shell' } },
   ],
-  ['features by the shell', { archived: { features: ['keyctl'] }, failover: { restoreVia: 'shell' } }],
+  ['features via the shell', { archived: { features: ['keyctl'] }, failover: { restoreVia: 'shell' } }],
   ['bridges that were not read', { ...net({ bridge: 'vmbr9' }), target: { bridges: null } }],
   ['a net without a bridge', net({ bridge: null })],
   ['a VLAN on a plain bridge with a port', net({ tag: 50 })],
   ['a VLAN on a plain bridge, its ports unknown', { ...net({ tag: 50 }), ...bridge({ hasPort: null }) }],
   [
-    'a VLAN that an aware bridge lets through',
+    'a VLAN that a VLAN-aware bridge allows',
     { ...net({ tag: 50 }), ...bridge({ vlanAware: true, vids: '2 40-60' }) },
   ],
-  ['trunks on an aware bridge', { ...net({ trunks: '2;4' }), ...bridge({ vlanAware: true }) }],
+  ['trunks on a VLAN-aware bridge', { ...net({ trunks: '2;4' }), ...bridge({ vlanAware: true }) }],
   ['an unknown processor', { archived: { arch: 'arm64' }, target: { machine: 'sparc' } }],
   ['no processor read', { archived: { arch: 'arm64' }, target: { machine: null } }],
   ['a ZFS disk without a limit on a storage of files', { mounts: [mountOf({ bytes: 0 })] }],
@@ -96,7 +105,7 @@ for (const [name, row] of NOTHING) test(`no issue: ${name}`, () => assert.deepEq
 const ISSUES: readonly (readonly [string, Row, RegExp])[] = [
   ['a template', { archived: { template: true } }, /^blocks: it is a template/],
   [
-    'a privileged one without the right',
+    'a privileged container without Sys.Modify',
     { archived: { privileged: true } },
     /^blocks: it is a privileged container.*Sys\.Modify on \/ — give the token's role Sys\.Modify on \/ .*restoreVia: shell/,
   ],
@@ -111,12 +120,12 @@ const ISSUES: readonly (readonly [string, Row, RegExp])[] = [
     /^loses: .*the copy comes up without it$/,
   ],
   [
-    'a bind mount by the shell',
+    'a bind mount via the shell',
     { mounts: [BIND], failover: { restoreVia: 'shell' } },
     /^blocks: .*the copy gets what is there on its own node — where every node of its list has the same data at \/srv\/data, shared=1/,
   ],
   [
-    'a bind mount by the shell, accepted',
+    'a bind mount via the shell, accepted',
     { mounts: [BIND], failover: { restoreVia: 'shell', acceptLoss: ['mp0'] } },
     /^loses: .*the copy gets what is there on its own node$/,
   ],
@@ -142,7 +151,7 @@ const ISSUES: readonly (readonly [string, Row, RegExp])[] = [
     /^blocks: mp0 \(\/data\) has no size.*pct rescan --vmid 101/,
   ],
   [
-    'a root disk that is a folder of the node',
+    'a root disk that is a directory of the node',
     { archived: { mounts: [{ ...BIND, key: 'rootfs' }] } },
     /^blocks: its root disk is a bind mount/,
   ],
@@ -159,7 +168,7 @@ const ISSUES: readonly (readonly [string, Row, RegExp])[] = [
     /^loses: the raw line lxc\.idmap is dropped when a token restores — failover\.restoreVia: shell keeps them$/,
   ],
   [
-    'data bound by a raw line, by the shell',
+    'data bound by a raw line, via the shell',
     {
       archived: { raw: [{ key: 'lxc.mount.entry', value: '/srv/x srv none bind' }] },
       failover: { restoreVia: 'shell' },
@@ -172,7 +181,7 @@ const ISSUES: readonly (readonly [string, Row, RegExp])[] = [
     /^loses: feature keyctl, dev0 \(\/dev\/dri\/card0\) can only be set by root/,
   ],
   [
-    'a hookscript by the shell',
+    'a hookscript via the shell',
     { archived: { hookscript: 'local:snippets/h.sh' }, failover: { restoreVia: 'shell' } },
     /^loses: it starts only if pve2 has the hookscript local:snippets\/h\.sh/,
   ],
@@ -188,7 +197,7 @@ const ISSUES: readonly (readonly [string, Row, RegExp])[] = [
     /^blocks: vmbr0 is not VLAN aware and has no port, so net0 cannot have VLAN 50/,
   ],
   [
-    'a VLAN that the bridge bars',
+    'a VLAN that the bridge does not allow',
     { ...net({ tag: 50 }), ...bridge({ vlanAware: true, vids: '2-4,60' }) },
     /^blocks: vmbr0 does not let VLAN 50 of net0 through/,
   ],
@@ -203,12 +212,12 @@ const ISSUES: readonly (readonly [string, Row, RegExp])[] = [
     /^blocks: its processor \(x86_64\) does not run arm64 containers/,
   ],
   [
-    'less memory than its limit: it uses a part of that, and caches give way',
+    'less free memory than its limit is only tight',
     { target: { memory: { total: 2 * GIB, used: 1.5 * GIB, promised: 0, held: GIB } } },
     /^tight: 512 MiB of memory free, and the copy may take 1 GiB/,
   ],
   [
-    'less room than its disks may grow to: thin ones are overbooked',
+    'less free space than its thin disks may grow to is only tight',
     { mounts: [mountOf({ bytes: 93 * GIB })] },
     /^tight: storage local has 100 GiB free, and its disks may grow to 101 GiB/,
   ],
@@ -234,7 +243,7 @@ const ISSUES: readonly (readonly [string, Row, RegExp])[] = [
     /^blocks: storage gone is not there/,
   ],
   [
-    'room for each disk, not for both, where a disk takes its whole size at once',
+    'space for either fully allocated disk, but not for both',
     { mounts: [mountOf({ bytes: 93 * GIB })], target: { storages: stores({ type: 'lvm' }) } },
     /^blocks: storage local has 100 GiB free, and 101 GiB are needed/,
   ],
@@ -252,11 +261,11 @@ test('a token names disks only with VM.Config.Disk', () => {
     issuesOf({ ...row, failover: { acceptLoss: ['mp0'] } })[0] ?? '',
     /^blocks: .*VM\.Config\.Disk on \/vms/,
   );
-  assert.equal(issuesOf(row).length, 1, 'what bars the bind mount is enough');
+  assert.equal(issuesOf(row).length, 1, 'the issue of the bind mount is enough');
   assert.equal(issuesOf({ ...row, failover: { acceptLoss: ['mp0'], restoreVia: 'shell' } }).length, 1);
 });
 
-test('raw lines that bind data are dropped, and that is a loss to accept', () => {
+test('raw lines that bind data are dropped, which is a loss that must be accepted', () => {
   const raw = [{ key: 'lxc.mount.entry', value: '/srv/x srv none bind' }];
   assert.match(issuesOf({ archived: { raw } })[0] ?? '', /^blocks: .*a token does not restore/);
   const accepted = issuesOf({ archived: { raw }, failover: { acceptLoss: ['lxc.mount.entry'] } });
@@ -306,7 +315,7 @@ test('a disk of the node that a raw line or a device passes through blocks until
     );
 });
 
-test('what a restore call names: nothing, unless disks go to several storages or something is left out', () => {
+test('a restore names no disks unless they go to several storages or one is left out', () => {
   const failover = { restoreStorage: 'local', mountStorage: {}, restoreVia: 'api' } as const;
   const data = mountOf({ options: { acl: '1' }, bytes: GIB / 4 });
   assert.equal(explicitMounts(failover, { mounts: [ROOT, data] }), null);
@@ -330,7 +339,7 @@ test('what a restore call names: nothing, unless disks go to several storages or
   );
 });
 
-test('what is to be mended is today’s copy, not an original that is long gone', () => {
+test('the advice names the current copy, not a deleted original', () => {
   const unsized = configOf({ mounts: [{ ...ROOT, bytes: null }] });
   const w = world().stops('pve1', 101).copy().failed();
   w.dies('pve2').plug('pve2').reads('pve2', 'off');

@@ -27,15 +27,19 @@ const nine = (): World => dead().but((w) => void (w.view.version = '9.0.3'));
 const entry = { sid: 'ct:101', state: 'disabled', group: 'ours', comment: '' };
 
 const obstacles: readonly (readonly [string, RegExp, World])[] = [
-  ['the token may not', /may not write HA entries/, dead().but((w) => void (w.view.mayGuard = false))],
   [
-    'whether the token may is not known',
+    'the token lacks the privilege',
+    /may not write HA entries/,
+    dead().but((w) => void (w.view.mayGuard = false)),
+  ],
+  [
+    'the token’s privileges are unknown',
     /not known whether/,
     dead().but((w) => void (w.view.mayGuard = null)),
   ],
   ['HA could not be read', /HA entries: 403/, dead().but((w) => void (w.view.haProblem = 'HA entries: 403'))],
   [
-    'Proxmox VE 9, where the token may not',
+    'Proxmox VE 9, and the token lacks the privilege',
     /may not write HA entries/,
     nine().but((w) => void (w.view.mayGuard = false)),
   ],
@@ -45,22 +49,22 @@ const obstacles: readonly (readonly [string, RegExp, World])[] = [
     nine().but((w) => w.view.ha.push({ ...entry, group: null })),
   ],
   [
-    'HA is disarmed, and passes over its entries',
+    'HA is disarmed, and ignores its entries',
     /HA is disarmed with resource-mode=ignore/,
     nine().but((w) => void (w.view.haIgnoresEntries = true)),
   ],
   [
-    'an upgrade under way',
+    'an upgrade is in progress',
     /a cluster that runs Proxmox VE 8\.4\.1 and 9\.0\.3 side by side/,
     upgrading('8.4.1', '8.4.1', '9.0.3'),
   ],
   [
-    'the dead node had been upgraded already',
+    'the failed node was already upgraded',
     /8\.4\.1 and 9\.0\.3 side by side/,
     upgrading('9.0.3', '8.4.1', '8.4.1'),
   ],
   [
-    'a Proxmox VE that nobody knows yet',
+    'a future Proxmox VE version',
     /has not been measured on Proxmox VE 10\.0\.1/,
     dead().but((w) => void (w.view.version = '10.0.1')),
   ],
@@ -74,8 +78,8 @@ const obstacles: readonly (readonly [string, RegExp, World])[] = [
 ];
 
 for (const [what, why, w] of obstacles) {
-  test(`no guard: ${what}`, () => check(w, REFUSED, why));
-  test(`the risk is named only where no step avoids it: ${what}`, () => {
+  test(`no autostart block: ${what}`, () => check(w, REFUSED, why));
+  test(`suggests accepting the risk only if no step avoids it: ${what}`, () => {
     const { flip } = decideRetirement(
       w.guests['dns'] ?? assert.fail(),
       copyOf(),
@@ -85,7 +89,7 @@ for (const [what, why, w] of obstacles) {
     ).gate;
     assert.equal(flip?.includes('returnRisk'), guardObstacle(w.view, copyOf())?.fix === null);
   });
-  test(`accepted by name: ${what}`, () =>
+  test(`accepted in the inventory: ${what}`, () =>
     check(w.entry('dns', { failover: { returnRisk: 'accepted' } }), ACCEPTED, why));
 }
 
@@ -96,15 +100,15 @@ function check(w: World, expected: Expected, evidence: RegExp, alive = false, wh
   assert.equal(gate.flip === null, gate.ok);
 }
 
-test('a dead original gets the guard where that is possible', () =>
+test('an original on a failed node gets an autostart block where possible', () =>
   check(dead(), GUARD, /CT 101 on pve1 will be kept from/));
-test('where it is possible, accepting the risk does not replace it', () =>
+test('accepting the risk does not replace a possible autostart block', () =>
   check(
     dead().entry('dns', { failover: { returnRisk: 'accepted' } }),
     { ...GUARD, settled: true },
     /will be kept from/,
   ));
-test('on 9.x a guard by rule does the same, whatever the second number; one that is half-made is completed', () => {
+test('every 9.x uses an HA rule for the autostart block, and completes a partial one', () => {
   for (const version of ['9.0.3', '9.1.10', '9.2.1'])
     check(
       dead().but((w) => void (w.view.version = version)),
@@ -118,12 +122,12 @@ test('on 9.x a guard by rule does the same, whatever the second number; one that
       /CT 101 on pve1 will be kept from/,
     );
 });
-test('a guard of a group counts as absent once one node runs 9.x', () => {
+test('an autostart block by HA group counts as absent once one node runs 9.x', () => {
   const w = upgrading('8.4.1', '8.4.1', '9.0.3').guard('pve1', 101);
   assert.equal(isGuardInPlace(w.view, 'pve1', 101), false);
   check(w, REFUSED, /side by side/);
 });
-test('autostart: proxwarden: onboot=0 that its node said right before it fell silent settles it', () => {
+test('with autostart: proxwarden, onboot=0 read just before the node failed is enough', () => {
   const KNOWN: Expected = { retire: 'onboot-known-off', ok: true, settled: true };
   const off = (autostart: 'pve' | 'proxwarden', readAt: number | null, seenAt: number | null): World => {
     const w = dead().entry('dns', { failover: { autostart } });
@@ -139,12 +143,12 @@ test('autostart: proxwarden: onboot=0 that its node said right before it fell si
   );
   check(off('proxwarden', NOW - 9 * MINUTE, NOW - 6 * MINUTE), KNOWN, /had onboot=0/);
   for (const [what, w] of [
-    ['the inventory does not say so by name', off('pve', NOW - MINUTE, NOW - MINUTE)],
-    ['it had onboot=1, or nobody knows', off('proxwarden', null, NOW - MINUTE)],
+    ['the inventory does not set autostart: proxwarden', off('pve', NOW - MINUTE, NOW - MINUTE)],
+    ['onboot was 1 or unknown', off('proxwarden', null, NOW - MINUTE)],
     ['the node was seen long after that', off('proxwarden', NOW - 9 * MINUTE, NOW - 5 * MINUTE)],
     ['a lost state', off('proxwarden', NOW - MINUTE, null)],
     [
-      'it is of another of its copies',
+      'the reading is of another copy',
       off('proxwarden', null, NOW).record('dns', {
         onbootOff: { 'home/pve1/102': NOW, 'attic/pve1/101': NOW },
       }),
@@ -152,17 +156,17 @@ test('autostart: proxwarden: onboot=0 that its node said right before it fell si
   ] as const)
     check(w, REFUSED, /may not write HA entries/, false, what);
 });
-test('where the guard can be set, it is set beside a known onboot=0, which settles it all the same', () => {
+test('sets the autostart block where possible, even if a known onboot=0 is enough', () => {
   const w = dead().entry('dns', { failover: { autostart: 'proxwarden' } });
   w.record('dns', { onbootOff: { 'home/pve1/101': NOW } });
   w.state.lastSeenOnline['home/pve1'] = NOW;
   check(w, { retire: 'ha-guard', ok: true, settled: true }, /will be kept from/);
 });
-/** The token may not set a guard, but root may write on the other nodes, and pve1 has a fence. */
+/** The token cannot set an autostart block, but root can write on the other nodes, and pve1 has a fence. */
 const byRoot = (): World =>
   dead().but((w) => void Object.assign(w.view, { mayGuard: false, offByShell: ['pve1'] }));
 
-test('where a root shell turns its onboot off, nobody has to be allowed to set a guard', () => {
+test('needs no HA privilege if a root shell can turn onboot off', () => {
   check(byRoot(), GUARD, /CT 101 on pve1 will be kept from/);
   check(
     byRoot().but((w) => void (w.view.onbootOff = [{ node: 'pve1', vmid: 101 }])),
@@ -173,7 +177,7 @@ test('where a root shell turns its onboot off, nobody has to be allowed to set a
 const NOT_BY_ROOT: readonly (readonly [string, RegExp, (w: World) => unknown])[] = [
   ['its node has no fence', /may not write HA entries/, (w) => (w.view.offByShell = ['pve2'])],
   [
-    'its node may still live',
+    'its node may still be running',
     /may not write HA entries/,
     (w) => w.entry('dns', { failover: { proof: 'offline-accepted' } }),
   ],
@@ -182,15 +186,15 @@ const NOT_BY_ROOT: readonly (readonly [string, RegExp, (w: World) => unknown])[]
   ['a stand-alone node', /no HA manager elsewhere/, (w) => (w.view.standalone = true)],
 ];
 for (const [what, why, change] of NOT_BY_ROOT)
-  test(`a root shell keeps it down only where it can: ${what}`, () => {
+  test(`a root shell cannot keep the original stopped: ${what}`, () => {
     const w = byRoot();
     change(w);
     check(w, REFUSED, why);
   });
 
-test('a guard in place settles it', () =>
+test('an existing autostart block is enough', () =>
   check(dead().guard('pve1', 101), { retire: 'ha-guard', ok: true, settled: true }, /in place/));
-test('a living original gets onboot=0', () =>
+test('an original on an online node gets onboot=0', () =>
   check(world(), { retire: 'onboot-off', ok: true, settled: false }, /will be stopped/, true));
 
 const spoilt: readonly (readonly [string, (w: World) => void])[] = [
@@ -198,20 +202,23 @@ const spoilt: readonly (readonly [string, (w: World) => void])[] = [
   ['its entry is ignored', (w) => void Object.assign(w.view.ha[0] ?? {}, { state: 'ignored' })],
   ['its entry is in no group', (w) => void Object.assign(w.view.ha[0] ?? {}, { group: null })],
   ['its group is not restricted', (w) => void Object.assign(w.view.haGroups[0] ?? {}, { restricted: false })],
-  ['its group holds another node', (w) => void Object.assign(w.view.haGroups[0] ?? {}, { nodes: ['pve2'] })],
-  ['its group holds one more node', (w) => w.view.haGroups[0]?.nodes.push('pve2')],
+  [
+    'its group contains another node instead',
+    (w) => void Object.assign(w.view.haGroups[0] ?? {}, { nodes: ['pve2'] }),
+  ],
+  ['its group contains an additional node', (w) => w.view.haGroups[0]?.nodes.push('pve2')],
   ['its group is gone', (w) => void w.view.haGroups.splice(0)],
-  ['it is another container’s', (w) => void Object.assign(w.view.ha[0] ?? {}, { sid: 'ct:102' })],
+  ['it belongs to another guest', (w) => void Object.assign(w.view.ha[0] ?? {}, { sid: 'ct:102' })],
 ];
 for (const [what, spoil] of spoilt)
-  test(`no inert guard: ${what}`, () => {
+  test(`not a valid autostart block: ${what}`, () => {
     const w = dead().guard('pve1', 101);
     assert.equal(isGuardInPlace(w.view, 'pve1', 101), true);
     spoil(w);
     assert.equal(isGuardInPlace(w.view, 'pve1', 101), false);
   });
 
-/** The guard uses a rule of ours, or one that a migration has made from our group. */
+/** The autostart block uses our rule, or one that was migrated from our group. */
 const byRule = (name = 'pw-guard-pve1-101'): World =>
   nine().but(({ view }) => {
     view.ha.push({ sid: 'ct:101', state: 'disabled', group: null, comment: 'ProxWarden guard, op-1' });
@@ -225,7 +232,7 @@ const byRule = (name = 'pw-guard-pve1-101'): World =>
     });
   });
 
-test('a guard by rule in place settles it, also one that was a group before its migration', () => {
+test('an existing autostart block by rule is enough, even if it was migrated from a group', () => {
   const migrated = byRule('ha-group-pw-guard-pve1').but((w) => w.view.haRules[0]?.resources.push('ct:102'));
   for (const w of [byRule(), migrated]) {
     assert.equal(isGuardInPlace(w.view, 'pve1', 101), true);
@@ -235,13 +242,13 @@ test('a guard by rule in place settles it, also one that was a group before its 
 
 const spoiltRules: readonly (readonly [string, (w: World) => void])[] = [
   ['its entry is ignored', (w) => void Object.assign(w.view.ha[0] ?? {}, { state: 'ignored' })],
-  ['HA is disarmed, and passes over it', (w) => void (w.view.haIgnoresEntries = true)],
+  ['HA is disarmed, and ignores it', (w) => void (w.view.haIgnoresEntries = true)],
   ['its rule is gone', (w) => void w.view.haRules.splice(0)],
-  ['its rule is off', (w) => void Object.assign(w.view.haRules[0] ?? {}, { disabled: true })],
+  ['its rule is disabled', (w) => void Object.assign(w.view.haRules[0] ?? {}, { disabled: true })],
   ['its rule is not strict', (w) => void Object.assign(w.view.haRules[0] ?? {}, { strict: false })],
-  ['its rule holds one more node', (w) => w.view.haRules[0]?.nodes.push('pve2')],
+  ['its rule contains an additional node', (w) => w.view.haRules[0]?.nodes.push('pve2')],
   [
-    'its rule is another container’s',
+    'its rule belongs to another guest',
     (w) => void Object.assign(w.view.haRules[0] ?? {}, { resources: ['ct:102'] }),
   ],
   [
@@ -250,13 +257,13 @@ const spoiltRules: readonly (readonly [string, (w: World) => void])[] = [
   ],
 ];
 for (const [what, spoil] of spoiltRules)
-  test(`no inert guard by rule: ${what}`, () => {
+  test(`not a valid autostart block by rule: ${what}`, () => {
     const w = byRule();
     spoil(w);
     assert.equal(isGuardInPlace(w.view, 'pve1', 101), false);
   });
 
-test('the guard is measured on 8.x and 9.x and nowhere else', () => {
+test('the autostart block counts as measured only on 8.x and 9.x', () => {
   assert.deepEqual(
     ['8.0', '8.4.21', '9.0', '9.1.10', '9.2', '10.0', '18.1', '7.4', null].map(isGuardTestedOn),
     [true, true, true, true, true, false, false, false, false],

@@ -1,5 +1,5 @@
 /**
- * Tests a standby beside a copy that another runner has restored. They have different vmids, so the start gate decides which
+ * Tests a standby beside a copy that another host has restored. They have different vmids, so the start gate decides which
  * one starts.
  */
 import assert from 'node:assert/strict';
@@ -11,7 +11,7 @@ import { world } from './world.ts';
 
 const VMID = 999_100_101;
 
-/** The standby took over on pve3 this long ago, while another runner has a copy on pve2; null: it has none. */
+/** The standby took over on pve3 this long ago, while another host has a copy on pve2; null: it has none. */
 function taken(msAgo: number, rival: Partial<Lineage> | null, lock: string | null = null): StartInput {
   const w = world().stops('pve1', 101).answers('dns', 'silent');
   w.copy(
@@ -39,27 +39,27 @@ function taken(msAgo: number, rival: Partial<Lineage> | null, lock: string | nul
   };
 }
 
-test('without another copy it starts at once', () => {
+test('a standby starts at once if there is no other copy', () => {
   const input = taken(100, null);
   assert.equal(rivalWaitMs(input), 0);
   assert.deepEqual(startProblems(input), []);
 });
 
-test('whoever still restores finds it before its own start, and is not waited for', () => {
+test('a standby does not wait for a host that is still restoring, which will see it before its own start', () => {
   const input = taken(100, null, 'create');
   assert.equal(rivalWaitMs(input), 0);
   assert.deepEqual(startProblems(input), []);
   assert.match(startProblems({ ...input, takenAt: undefined }).join(), /is being made on pve2 right now/);
 });
 
-test('what another runner has found out before it was taken holds for ten seconds: so long it waits', () => {
+test('a standby waits ten seconds, until another host’s earlier proof has expired', () => {
   assert.equal(rivalWaitMs(taken(2_000, { phase: 'restored' })), 10_000);
   const late = taken(13_000, { phase: 'restored' });
   assert.equal(rivalWaitMs(late), 0);
   assert.deepEqual(startProblems(late), []);
 });
 
-test('one that has been asked to start by then wins', () => {
+test('another copy wins if its start was requested by then', () => {
   assert.equal(rivalWaitMs(taken(2_000, { phase: 'live' })), 10_000);
   assert.match(
     startProblems(taken(13_000, { phase: 'live' })).join(),

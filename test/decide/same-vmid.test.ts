@@ -1,4 +1,4 @@
-/** Tests `identity: same-vmid`: its conditions, its obstacles, and how a copy is told from its original. */
+/** Tests `identity: same-vmid`: its conditions, its obstacles, and how a copy is distinguished from its original. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { copiesOf } from '../../lib/decide/copies/find-copies.ts';
@@ -35,7 +35,7 @@ function seen(w: World) {
   };
 }
 
-test('the copy is current, and its original is in no list', () => {
+test('the copy is current, and its original is not listed', () => {
   assert.deepEqual(seen(copied()), { current: 'pve2/101@1', others: [[], []], problems: '' });
   assert.deepEqual(seen(copied('stopped', 'restored')), {
     current: null,
@@ -44,7 +44,7 @@ test('the copy is current, and its original is in no list', () => {
   });
 });
 
-test('the next copy of a copy: the config of what the state knows has been moved aside', () => {
+test('after a second move, the config of the copy that the state knows has been moved aside', () => {
   const w = copied('stopped', 'restored')
     .record('dns', { current: copyOf({ node: 'pve3', vmid: 101, epoch: 1 }) })
     .but((x) => {
@@ -59,20 +59,20 @@ test('the next copy of a copy: the config of what the state knows has been moved
   assert.deepEqual(seen(w), { current: null, others: [[], ['pve2/101@2']], problems: '' });
 });
 
-test('the copy’s node dies: the state knows that it is no original', () => {
+test('the state identifies the copy when its node fails', () => {
   const w = copied().dies('pve2').forgets('pve2');
   assert.deepEqual(seen(w), { current: 'pve2/101@1', others: [[], []], problems: '' });
 });
 
-test('without the state nobody can say what has died there', () => {
+test('without the state, a guest on a failed node may be the original or a copy', () => {
   const w = copied().dies('pve2').forgets('pve2').record('dns', { current: null });
   assert.match(seen(w).problems, /whether CT 101 on pve2 is the original of dns or a later copy/);
-  // Another runner has moved the container there since.
+  // Another host has moved the guest there since.
   w.record('dns', { current: copyOf({ node: 'pve1', vmid: 101 }) });
   assert.match(seen(w).problems, /this state has never seen it there/);
 });
 
-test('a copy whose line was removed by hand is told of', () => {
+test('reports a copy whose lineage line was removed manually', () => {
   const w = copied().but((x) => void (x.view.lineages = []));
   assert.match(
     seen(w).problems,
@@ -80,7 +80,7 @@ test('a copy whose line was removed by hand is told of', () => {
   );
 });
 
-test('without the state a backup of it says what has died there', () => {
+test('without the state, a backup identifies the copy on a failed node', () => {
   const w = copied().dies('pve2').forgets('pve2').record('dns', { current: null });
   const [backup] = w.observation.backups;
   assert.ok(backup?.archived != null);
@@ -100,7 +100,7 @@ function proofOfOriginal(w: World) {
   });
 }
 
-test('P2 of an original whose config was moved away: its node’s netstat, and the line of the copy', () => {
+test('an original whose config was moved is proven stopped by its node’s netstat and the copy’s line', () => {
   const w = copied('stopped', 'restored');
   assert.equal(proofOfOriginal(w).level, 2);
   w.node('pve1').netstat = [101];
@@ -109,14 +109,14 @@ test('P2 of an original whose config was moved away: its node’s netstat, and t
   w.node('pve1').netstat = null;
   assert.equal(proofOfOriginal(w).level, 0);
   w.node('pve1').netstat = [];
-  // Somebody else's container with that vmid proves nothing.
+  // An unrelated container with that vmid proves nothing.
   w.view.lineages = [];
   assert.equal(proofOfOriginal(w).level, 0);
   w.view.lineages = [{ node: 'pve2', vmid: 101, line: lineOf({ vmid: 101, supersedes: 'pve3/101@0' }) }];
   assert.equal(proofOfOriginal(w).level, 0);
 });
 
-test('silence is not enough, whatever the inventory accepts', () => {
+test('the proof unreachable is not enough, whatever the inventory accepts', () => {
   const w = world()
     .entry('dns', { failover: { identity: 'same-vmid', proof: 'offline-accepted' } })
     .failed()
@@ -127,7 +127,7 @@ test('silence is not enough, whatever the inventory accepts', () => {
   assert.equal(w.reads('pve1', 'off').decides().action?.vmid, 101);
 });
 
-test('what stands in the way of moving a config', () => {
+test('lists the obstacles to moving a config', () => {
   const obstacles = (w: World, config = configOf()): string =>
     configMoveObstacles({
       guest: w.container(),

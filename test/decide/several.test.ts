@@ -23,13 +23,13 @@ function decided(w: World, names: readonly string[], mode: FailoverRequest['mode
 const moved = (those: readonly Decision[]): string[] =>
   those.flatMap(({ action, container }) => (action === null ? [] : [container]));
 
-test('all from one dead node count as one, however many they are, and each takes its turn', () => {
+test('all guests of one failed node count as one failover, and are queued', () => {
   const all = decided(full().dies('pve1').plug('pve1').reads('pve1', 'off'), NAMES);
   assert.deepEqual(moved(all), NAMES);
   assert.ok(all.every(({ action }) => action !== null && 'inTurn' in action));
 });
 
-test('those that live are limited as the failovers of one run are; each alone is not', () => {
+test('guests on online nodes are subject to the limit per run, unless moved individually', () => {
   const w = full();
   const all = decided(w, NAMES, 'planned');
   assert.deepEqual(moved(all), ['app-1', 'app-2', 'app-3']);
@@ -38,14 +38,14 @@ test('those that live are limited as the failovers of one run are; each alone is
   assert.equal(w.decides('app-5', { mode: 'planned' }).kind, 'failover');
 });
 
-test('by priority, and what one takes is gone for the next', () => {
+test('guests are placed by priority, and each reserves its resources', () => {
   const w = full()
     .dies('pve1')
     .plug('pve1')
     .reads('pve1', 'off')
     .entry('app-5', { priority: 1 })
     .but(({ view }) => {
-      // Room for one of them.
+      // There is enough for only one of them.
       for (const node of view.nodes) Object.assign(node, { memTotal: 4 * GIB, memUsed: 2.5 * GIB });
     });
   const targets = decided(w, ['app-1', 'app-5']).map(({ container, action }) => [
@@ -58,7 +58,7 @@ test('by priority, and what one takes is gone for the next', () => {
   ]);
 });
 
-test('what is in hand already holds up nobody', () => {
+test('a guest with a running operation does not block the others', () => {
   const w = full().dies('pve1').plug('pve1').reads('pve1', 'off');
   w.busy.set('app-1', 'op-1');
   assert.deepEqual(moved(decided(w, ['app-1', 'app-2'])), ['app-2']);
@@ -70,7 +70,7 @@ function downAt(w: World, node: string): string[] {
   return guestsDownOn(found, observation, { cluster: 'home', node }, state).map(({ name }) => name);
 }
 
-test('down on a dead node is all that was there, but for what people leave alone', () => {
+test('selects all guests of a failed node, except those that operators have excluded', () => {
   const w = full()
     .has({ name: 'web', vmid: 120 }, 'pve2')
     .entry('app-1', { mode: 'observe' })
@@ -82,7 +82,7 @@ test('down on a dead node is all that was there, but for what people leave alone
   assert.deepEqual(downAt(w, 'pve2'), []);
 });
 
-test('without quorum it is known from before what was there', () => {
+test('without quorum, selects the guests that were last known to be on the node', () => {
   const blind = full()
     .dies('pve1')
     .but(({ view }) =>
@@ -91,6 +91,6 @@ test('without quorum it is known from before what was there', () => {
   assert.deepEqual(downAt(blind, 'pve1'), [...NAMES, 'dns']);
 });
 
-test('on a living node it is what fails there', () => {
+test('selects only the failing guests of an online node', () => {
   assert.deepEqual(downAt(full().answers('app-1', 'refused'), 'pve1'), ['app-1']);
 });

@@ -48,9 +48,9 @@ function moved(
   } satisfies RedundancyInput;
 }
 
-test('a copy that was handed over whole, and not touched since, holds nothing of its own', () => {
+test('a copy that was moved without data loss and not touched since has no unique data', () => {
   assert.equal(whyNotRedundant(moved()), null);
-  // The next copy's node died, and the copy after it was restored from a backup of that one.
+  // The next copy's node failed, and the copy after it was restored from a backup of that one.
   assert.equal(whyNotRedundant(moved(['yes', undefined])), null);
   // An interrupted backup has left its temporary snapshot.
   assert.equal(whyNotRedundant({ ...moved(), snapshots: ['vzdump'] }), null);
@@ -62,7 +62,7 @@ test('a copy that was handed over whole, and not touched since, holds nothing of
   );
 });
 
-test('anything that may be nowhere else keeps it', () => {
+test('a copy is kept if it may have unique data', () => {
   const given = moved();
   const started = { type: 'vzstart', startedAt: NOW - 5 * HOUR };
   const bind = { ...DISK, key: 'mp0', kind: 'bind' as const, source: '/srv', backup: false };
@@ -90,11 +90,11 @@ test('anything that may be nowhere else keeps it', () => {
 
 const successors: readonly (readonly [string, Parameters<typeof moved>[1], boolean])[] = [
   ['never started', ([next]) => Object.assign(next!.line, { phase: 'restored' }), false],
-  ['one of two that say so', (lines) => lines.push(secondOf(lines[0]!)), false],
-  ['the line of a clone, which has come with its notes', (lines) => (lines[0]!.vmid = 555), false],
-  ['not what the current one descends from', ([, last]) => (last!.line.supersedes = 'pve3/7@1'), false],
+  ['one of two that claim it', (lines) => lines.push(secondOf(lines[0]!)), false],
+  ['a clone that inherited the lineage line', (lines) => (lines[0]!.vmid = 555), false],
+  ['not an ancestor of the current copy', ([, last]) => (last!.line.supersedes = 'pve3/7@1'), false],
   [
-    'what another copy of the current epoch descends from',
+    'an ancestor of another copy of the current epoch',
     ([, last], w) => {
       const archived = archivedOf({ lineage: { ...last!.line, vmid: 3_000_101 } });
       w.observation.backups.push(backupOf({ vmid: 3_000_101, archived }));
@@ -113,7 +113,7 @@ const successors: readonly (readonly [string, Parameters<typeof moved>[1], boole
   ],
 ];
 for (const [what, change, goes] of successors)
-  test(`the copy that took over is ${what}: ${goes ? 'the older one holds nothing of its own' : 'the older one stays'}`, () => {
+  test(`the copy that took over is ${what}: ${goes ? ’the older one has no unique data’ : ’the older one is kept’}`, () => {
     const why = whyNotRedundant(moved(undefined, change));
     assert.equal(why, goes ? null : 'it may hold what was written after its last backup');
   });
@@ -122,7 +122,7 @@ function secondOf({ line }: ClusterView['lineages'][number]): ClusterView['linea
   return { node: 'pve3', vmid: 3_000_101, line: { ...line, node: 'pve3', vmid: 3_000_101 } };
 }
 
-test('a copy that was restored and never started holds no more than its archive, unless somebody was at it', () => {
+test('a restored copy that was never started has no unique data, unless it was used since', () => {
   const restore = { type: 'vzrestore', startedAt: NOW - 3 * HOUR };
   const old = { ...moved().old, phase: 'restored' as const };
   const unused: RedundancyInput = { ...moved([undefined, undefined]), old, tasks: [restore] };
@@ -134,7 +134,7 @@ test('a copy that was restored and never started holds no more than its archive,
   );
 });
 
-test('what no backup holds', () => {
+test('lists the data that no backup contains', () => {
   const config = configOf({
     mounts: [DISK, { ...DISK, key: 'mp1', backup: false }],
     raw: [

@@ -2,7 +2,7 @@
 import type { ObservedStandby } from '../../lib/model/copies/standby.ts';
 import { HOUR, MAC, MINUTE, NOW } from './parts.ts';
 
-/** A standby of `dns` on pve3: stopped, cut off, and never started. */
+/** A standby of `dns` on pve3: stopped, disconnected, and never started. */
 export function seenStandby(patch: Partial<ObservedStandby> = {}): ObservedStandby {
   return {
     container: 'dns',

@@ -1,4 +1,4 @@
-/** Tests the answers of `/cluster/options` in recording 25 of 9.1, and whether a standby could take over with each. */
+/** Tests the responses of `/cluster/options` in recording 25 of 9.1, and whether a standby could take over with each. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { tagObstacle } from '../../lib/features/standby/decide/tags.ts';
@@ -17,7 +17,7 @@ const allow = (how: string, list?: string[]): object => ({
   'user-tag-access': { 'user-allow': how, ...(list === undefined ? {} : { 'user-allow-list': list }) },
 });
 
-test('a standby is taken over where its tags may be set; else there is a command that allows those alone', async () => {
+test('a standby can take over if its tags may be set, or else a command allows just those tags', async () => {
   assert.equal(await commands({ 'allowed-tags': [], mac_prefix: 'BC:24:11' }), null);
   assert.equal(await commands({ 'allowed-tags': ['a'], ...allow('free') }), null);
   assert.deepEqual(await commands({ 'allowed-tags': [], ...allow('none') }), [

@@ -37,12 +37,12 @@ const LINE: Standby = {
   },
 };
 
-test('a standby has one of two vmids in turn, which no copy of any container takes', () => {
+test('a standby alternates between two vmids that no copy of any guest uses', () => {
   assert.deepEqual(standbyVmids(101).slice(0, 2), [999_100_101, 999_200_101]);
   assert.equal(standbyVmid({ vmid: 101 }, []), 999_100_101);
   assert.equal(standbyVmid({ vmid: 101 }, [999_100_101]), 999_200_101);
   assert.equal(standbyVmid({ vmid: 101 }, [999_200_101]), 999_100_101);
-  // Somebody has taken both vmids, or the present standby may not be touched.
+  // Both vmids are taken, or the present standby must not be touched.
   assert.equal(standbyVmid({ vmid: 101 }, [999_100_101, 999_200_101]), 999_300_101);
   assert.equal(standbyVmid({ vmid: 101 }, standbyVmids(101)), null);
   for (const vmid of [...standbyVmids(101), ...standbyVmids(950_000)]) {
@@ -51,7 +51,7 @@ test('a standby has one of two vmids in turn, which no copy of any container tak
   }
 });
 
-test('its line says what it holds, and is no lineage line', () => {
+test('a standby’s line names its backup, and is not a lineage line', () => {
   const notes = composeDescription({ sentence: 'a standby of dns.', line: LINE, previous: 'my notes' });
   assert.deepEqual(parseStandby(notes), LINE);
   assert.equal(parseLineage(notes), null);
@@ -60,7 +60,7 @@ test('its line says what it holds, and is no lineage line', () => {
   assert.equal(parseStandby('proxwarden-standby: container=dns'), null);
 });
 
-test('a copy that goes into service has a lineage line in place of it', () => {
+test('a lineage line replaces the standby line when the copy goes into service', () => {
   const notes = composeDescription({ sentence: 'a standby of dns.', line: LINE, previous: '' });
   const taken = composeDescription({ sentence: 'copy of dns.', line: lineOf(), previous: notes });
   assert.equal(parseStandby(taken), null);
@@ -87,7 +87,7 @@ test('a standby is refreshed after each new backup, and a day after a refresh th
   assert.deepEqual(dueForRefresh(Object.values(WANTED), { containers: {} }, new Map(), NOW), []);
 });
 
-test('what nobody wants or knows is looked after, and what a person has started is not', () => {
+test('unwanted or unknown standbys need attention, unless an operator has started them', () => {
   const own = standbyOf('dns');
   const needs = (standbys: readonly KnownStandby[], tagged: readonly number[]): boolean =>
     hasUnwantedStandbys(WANTED, { standbys: [...standbys] }, tagged);
@@ -97,7 +97,7 @@ test('what nobody wants or knows is looked after, and what a person has started 
   assert.equal(needs([], [own.vmid]), true);
 });
 
-test('only a standby that is exactly as it was made may be deleted by itself', () => {
+test('only an unchanged standby may be deleted automatically', () => {
   const seen: ObservedStandby = {
     ...LINE,
     readAt: NOW,
@@ -121,7 +121,7 @@ test('only a standby that is exactly as it was made may be deleted by itself', (
   assert.match(kept({}, true) ?? '', /protected/);
 });
 
-test('a container whose standby would lack something, or reach real data, gets none', () => {
+test('a guest gets no standby if that would be incomplete or could access real data', () => {
   const guest = world().container();
   const shell = { ...guest, failover: { ...guest.failover, restoreVia: 'shell' as const } };
   const bars = (given: Parameters<typeof configOf>[0], of = guest): string =>
@@ -142,17 +142,17 @@ test('a container whose standby would lack something, or reach real data, gets n
     /would run as root on the node for a standby/,
   );
   assert.match(bars({ devices: [{ key: 'dev0', path: '/dev/sdb' }] }), /dev0 would give a standby/);
-  // A failover's copy has no stick either.
+  // A failover's copy has no USB device either.
   const vm = { args: null, machine: null, cpu: null, media: [], agent: false, hibernated: false };
   const accepted = { ...guest, failover: { ...guest.failover, acceptLoss: ['usb0'] } };
   const stick = { vm, devices: [{ key: 'usb0', path: 'host=10c4:ea60' }] };
   assert.equal(bars(stick, accepted), '');
-  // Its node has a stick for it, which it uses only in service.
+  // Its node has a USB device for it, which it uses only in service.
   assert.equal(bars({ vm, devices: [{ key: 'usb0', path: 'mapping=zigbee' }] }), '');
   assert.match(bars(stick), /usb0 is a device of its node/);
 });
 
-test('the freshest standby that may be started counts, and what a person should know is said', () => {
+test('the overview shows the newest startable standby, and any problems', () => {
   const rows = standbyOverview(
     WANTED,
     {
@@ -198,7 +198,7 @@ test('a standby that no failover could start now is not ready', () => {
     ready,
   );
   assert.match(said(lock('backup')), /^no standby \(CT 999100101 on pve2 is locked \(backup\), so no/);
-  assert.equal(said(lock('backup'), { saved: false }), ready, 'that is soon over');
+  assert.equal(said(lock('backup'), { saved: false }), ready, 'a backup lock is temporary');
   assert.match(said(lock('create'), { saved: false }), /^no standby .*locked \(create\)/);
   assert.match(
     said((_w, there) => void (there.status = 'running')),
@@ -219,7 +219,7 @@ test('a standby that no failover could start now is not ready', () => {
   );
 });
 
-test('a standby that has taken over waits no more, also where the record still names it', () => {
+test('a standby that has taken over is no longer a standby, even if the record still names it', () => {
   const own = standbyOf('dns');
   const record = { lookedAt: NOW, containers: {}, standbys: [own] };
   const overview = (vmid: number): string => {

@@ -1,4 +1,4 @@
-/** Tests that a container gets its usual time after a start. */
+/** Tests that a guest gets its usual startup time after a start. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { startGraceLeftMs, updateStartHistory, usualStartMs } from '../../lib/decide/health/start-times.ts';
@@ -7,7 +7,7 @@ import { MINUTE, NOW } from './parts.ts';
 
 const PATIENT = { rebootGraceMs: 15 * MINUTE };
 
-/** The record after looks that found the container started at (minutes) and failing, or answering again (null). */
+/** The record after polls that found the guest started at (minutes) and failing, or healthy again (null). */
 function after(looks: readonly (readonly [at: number, started: number | null])[], given = {}): GuestState {
   const record: GuestState = { ...emptyGuestState(), lastHealthyAt: NOW, ...given };
   for (const [at, started] of looks) {
@@ -24,7 +24,7 @@ function left(record: GuestState, at: number): number {
   return startGraceLeftMs(PATIENT, record, NOW + at * MINUTE) / MINUTE;
 }
 
-test('without an earlier start it gets rebootGrace, once in an outage', () => {
+test('a guest without an earlier start gets rebootGrace, once per outage', () => {
   assert.equal(left(after([[2, 1]]), 2), 14);
   assert.equal(
     left(
@@ -39,7 +39,7 @@ test('without an earlier start it gets rebootGrace, once in an outage', () => {
   assert.equal(left(after([[2, 1]]), 17), 0);
 });
 
-test('later it gets half as long again as the median of its last starts, and 15 minutes at most', () => {
+test('a guest gets 1.5 times the median of its last starts, and at most 15 minutes', () => {
   const slow = [
     [1, 1],
     [7, null],
@@ -61,7 +61,7 @@ test('later it gets half as long again as the median of its last starts, and 15 
   );
 });
 
-test('what has run since it last answered has not been started, and what hung for hours was no start', () => {
+test('neither a guest that kept running nor one that hung for hours counts as a start', () => {
   assert.equal(left(after([[2, -60]]), 2), 0);
   assert.equal(
     usualStartMs(
@@ -74,7 +74,7 @@ test('what has run since it last answered has not been started, and what hung fo
   );
 });
 
-test('our own start is waited for by its verification', () => {
+test('a start by ProxWarden is awaited by its verification instead', () => {
   assert.equal(left(after([[3, 2]], { restartedAt: NOW + 1.5 * MINUTE }), 3), 0);
   const known = { restartedAt: NOW + 1.5 * MINUTE, starts: { took: [4 * MINUTE] } };
   assert.equal(left(after([[3, 2]], known), 3), 5);

@@ -35,7 +35,7 @@ function task(type: PowerTask['type'], minutes: number, patch: Partial<PowerTask
 /** The cluster's lists have these tasks. */
 const listed = (w: World, ...tasks: PowerTask[]): World =>
   w.but(() => void (w.view.powerTasks = [...(w.view.powerTasks ?? []), ...tasks]));
-/** The container is stopped on its living node, whose task log ends with this task. */
+/** The guest is stopped on an online node, whose task log ends with this task. */
 function ended(type: PowerTask['type'], minutes: number, patch: Partial<PowerTask> = {}): World {
   const { user, startedAt, endedAt, ok, ours } = task(type, minutes, patch);
   const lastTask = {
@@ -61,15 +61,15 @@ const rows: readonly (readonly [string, Verdict['kind'] | 'grace', RegExp, World
     /ansible@pve!deploy/,
     ended('vzstop', 1, { user: 'ansible@pve!deploy' }),
   ],
-  ['we have', 'unhealthy', /stopped on pve1/, ended('vzstop', 1, { ours: true })],
+  ['ProxWarden has stopped it', 'unhealthy', /stopped on pve1/, ended('vzstop', 1, { ours: true })],
   [
-    'it was started since, and ended',
+    'it was started since, and stopped unexpectedly',
     'unhealthy',
     /stopped on pve1/,
     ended('vzstart', 1).record('dns', { stoppedByHand: 'stopped by root@pam' }),
   ],
   [
-    'it is remembered, and was migrated: the new node has no task of it',
+    'the stop is remembered after a migration to a node without its tasks',
     'stopped-by-hand',
     /^stopped by root@pam$/,
     world()
@@ -78,13 +78,13 @@ const rows: readonly (readonly [string, Verdict['kind'] | 'grace', RegExp, World
       .record('dns', { stoppedByHand: 'stopped by root@pam' }),
   ],
   [
-    'the HA manager was told to',
+    'the HA manager keeps it stopped',
     'stopped-by-hand',
     /HA manager has been told to keep it stopped/,
     ended('vzstop', 1).but((w) => w.view.ha.push({ ...HA, state: 'stopped' })),
   ],
   [
-    '… and its node is dead',
+    'the HA manager keeps it disabled, and its node has failed',
     'stopped-by-hand',
     /told to keep it disabled/,
     dead()
@@ -92,13 +92,13 @@ const rows: readonly (readonly [string, Verdict['kind'] | 'grace', RegExp, World
       .but((w) => w.view.ha.push({ ...HA, state: 'disabled' })),
   ],
   [
-    '… but the list has it running',
+    'the HA manager should keep it stopped, but it is listed as running',
     'unhealthy',
     /offline/,
     dead().but((w) => w.view.ha.push({ ...HA, state: 'disabled' })),
   ],
   [
-    'a guard of ours is nobody’s wish',
+    'an autostart block is not a manual stop',
     'unhealthy',
     /offline/,
     dead()
@@ -106,31 +106,31 @@ const rows: readonly (readonly [string, Verdict['kind'] | 'grace', RegExp, World
       .but((w) => w.view.ha.push({ ...HA, state: 'disabled', comment: 'ProxWarden guard of op-1' })),
   ],
   [
-    'its node is dead, the state was lost, and the cluster still lists the stop',
+    'its node has failed, the state is lost, and the cluster still lists the stop',
     'stopped-by-hand',
     /vzshutdown\) before pve1 fell silent/,
     listed(dead().forgets('pve1'), task('vzstart', 60), task('vzshutdown', 5)),
   ],
   [
-    '… a start after it',
+    'a start follows the listed stop',
     'unhealthy',
     /offline/,
     listed(dead().forgets('pve1'), task('vzshutdown', 60), task('vzstart', 5)),
   ],
   [
-    '… a stop of ours',
+    'the listed stop was by ProxWarden',
     'unhealthy',
     /offline/,
     listed(dead().forgets('pve1'), task('vzstop', 5, { ours: true })),
   ],
   [
-    '… of another container',
+    'the listed stop is of another guest',
     'unhealthy',
     /offline/,
     listed(dead().forgets('pve1'), task('vzstop', 5, { vmid: 102 })),
   ],
   [
-    '… and so many tasks that a shutdown of the node may have dropped out',
+    'the task list is so long that a node shutdown may have dropped out',
     'unhealthy',
     /offline/,
     listed(
@@ -140,7 +140,7 @@ const rows: readonly (readonly [string, Verdict['kind'] | 'grace', RegExp, World
   ],
   // The remembered stop was that of another copy.
   [
-    'the original was stopped by hand, and the copy is what is down',
+    'the original was stopped manually, but the copy is down',
     'unhealthy',
     /offline/,
     world()
@@ -149,7 +149,7 @@ const rows: readonly (readonly [string, Verdict['kind'] | 'grace', RegExp, World
       .record('dns', { stoppedByHand: 'stopped by root@pam', stoppedCopy: 'home/101@0' }),
   ],
   [
-    'the copy was',
+    'the copy was stopped manually',
     'stopped-by-hand',
     /pve2 can't be asked/,
     world()
@@ -159,56 +159,61 @@ const rows: readonly (readonly [string, Verdict['kind'] | 'grace', RegExp, World
   ],
   // The container's node was shut down or rebooted.
   [
-    'the node is gone after a stopall',
+    'the node is offline after a stopall',
     'grace',
     /pve1 was shut down or rebooted/,
     seen(listed(dead(), task('stopall', 3), task('vzshutdown', 3)), 3),
   ],
   [
-    'the node is gone in the middle of it',
+    'the node went offline during a stopall',
     'grace',
     /rebootGrace/,
     seen(listed(dead(), task('stopall', 3, { endedAt: null })), 3),
   ],
   [
-    'the grace is over',
+    'the reboot grace period is over',
     'unhealthy',
     /offline/,
     seen(listed(dead(), task('stopall', 15), task('vzshutdown', 15)), 15),
   ],
   [
-    'it is longer here',
+    'the inventory sets a longer grace period',
     'grace',
     /1 h/,
     seen(listed(dead().entry('dns', { rebootGraceMs: HOUR }), task('stopall', 15)), 15),
   ],
   [
-    'there is none here',
+    'the inventory sets no grace period',
     'unhealthy',
     /offline/,
     seen(listed(dead().entry('dns', { rebootGraceMs: 0 }), task('stopall', 0)), 1),
   ],
-  ['the node died, with no stopall', 'unhealthy', /offline/, seen(listed(dead(), task('startall', 600)), 1)],
   [
-    'it was another node’s',
+    'the node failed without a stopall',
+    'unhealthy',
+    /offline/,
+    seen(listed(dead(), task('startall', 600)), 1),
+  ],
+  [
+    'the stopall was on another node',
     'unhealthy',
     /offline/,
     seen(listed(dead(), task('stopall', 3, { node: 'pve3' })), 3),
   ],
   [
-    'the node had lived on after it: a bulk stop, and then it died',
+    'the node stayed online after a bulk stop, and then failed',
     'unhealthy',
     /offline/,
     seen(listed(dead(), task('stopall', 8, {})), 1),
   ],
   [
-    'the node had booted since, and then it died',
+    'the node booted after the stopall, and then failed',
     'unhealthy',
     /offline/,
     seen(listed(dead(), task('stopall', 8), task('startall', 6)), 6),
   ],
   [
-    'a run had seen it back, and then it died',
+    'a run saw the node online again before it failed',
     'unhealthy',
     /offline/,
     seen(dead(), 7).but(
@@ -223,7 +228,7 @@ const rows: readonly (readonly [string, Verdict['kind'] | 'grace', RegExp, World
     ),
   ],
   [
-    'it was our own fence',
+    'the shutdown was a fence by ProxWarden',
     'unhealthy',
     /offline/,
     seen(listed(dead(), task('stopall', 3)), 3).but(
@@ -246,62 +251,62 @@ const rows: readonly (readonly [string, Verdict['kind'] | 'grace', RegExp, World
     ),
   ],
   [
-    'the node’s clock is ahead: what counts is when it was seen',
+    'the node’s clock is ahead, so the time of the poll counts',
     'grace',
     /rebootGrace/,
     listed(dead(), task('stopall', -60)),
   ],
-  // The node answers, and is on its way down, or back.
+  // The node responds, and is shutting down or booting.
   [
-    'its containers are being stopped',
+    'the node is stopping its guests',
     'grace',
     /rebootGrace/,
     listed(ended('vzshutdown', 0), task('stopall', 0, { endedAt: null })),
   ],
   [
-    '… and this one still runs, without its service',
+    'the node is stopping its guests, and this one still runs without its service',
     'grace',
     /rebootGrace/,
     listed(world().answers('dns', 'refused'), task('stopall', 0, { endedAt: null })),
   ],
   [
-    'they have been, and it still answers',
+    'the node has stopped its guests, and still responds',
     'grace',
     /rebootGrace/,
     listed(ended('vzshutdown', 1), task('stopall', 1)),
   ],
   [
-    '… for long: they were stopped in bulk, by hand',
+    'the node still responds long after a bulk stop',
     'stopped-by-hand',
     /vzshutdown/,
     listed(ended('vzshutdown', 4), task('stopall', 4)),
   ],
   [
-    'it is back and starts them',
+    'the node has booted and is starting its guests',
     'grace',
     /rebootGrace/,
     listed(ended('vzshutdown', 8), task('stopall', 8), task('startall', 6)),
   ],
   [
-    '… and this one is running already',
+    'the node is starting its guests, and this one already runs',
     'grace',
     /rebootGrace/,
     listed(world().answers('dns', 'refused'), task('stopall', 8), task('startall', 6)),
   ],
   [
-    '… for longer than the grace',
+    'the node has been starting its guests for longer than the grace period',
     'unhealthy',
     /stopped on pve1/,
     listed(ended('vzshutdown', 20), task('stopall', 20), task('startall', 18)),
   ],
   [
-    '… and this one has been started, and has ended',
+    'the guest was started after the boot, and stopped unexpectedly',
     'unhealthy',
     /stopped on pve1/,
     listed(ended('vzstart', 5), task('stopall', 8), task('startall', 6)),
   ],
   [
-    '… and this one was well since',
+    'the guest has been healthy since the boot',
     'unhealthy',
     /refused/,
     listed(world().answers('dns', 'refused'), task('stopall', 8), task('startall', 6)).record('dns', {
@@ -309,13 +314,13 @@ const rows: readonly (readonly [string, Verdict['kind'] | 'grace', RegExp, World
     }),
   ],
   [
-    '… and this one somebody had stopped long before',
+    'the guest was stopped manually long before the reboot',
     'stopped-by-hand',
     /vzstop/,
     listed(ended('vzstop', 90), task('stopall', 20), task('startall', 18)),
   ],
   [
-    'an earlier reboot stopped it, and another has come since',
+    'an earlier reboot stopped it, and another reboot followed',
     'unhealthy',
     /stopped on pve1/,
     listed(
@@ -327,7 +332,7 @@ const rows: readonly (readonly [string, Verdict['kind'] | 'grace', RegExp, World
     ),
   ],
   [
-    'an earlier bulk stop did, and a reboot has come since',
+    'an earlier bulk stop stopped it, and a reboot followed',
     'stopped-by-hand',
     /vzshutdown/,
     listed(ended('vzshutdown', 90), task('stopall', 90), task('stopall', 40), task('startall', 38)),
@@ -341,7 +346,7 @@ for (const [what, kind, reason, w] of rows)
     assert.match(verdict.reason, reason);
   });
 
-test('autostart: proxwarden starts it after the boot, whoever asked for that boot', () => {
+test('autostart: proxwarden starts the guest after a boot, whoever requested the reboot', () => {
   const back = listed(ended('vzshutdown', 8), task('stopall', 8), task('startall', 6)).but(
     (w) => void (w.node('pve1').uptimeSeconds = 360),
   );
@@ -350,7 +355,7 @@ test('autostart: proxwarden starts it after the boot, whoever asked for that boo
   assert.equal(ours.kind, 'start', ours.why);
 });
 
-test('a node that goes down, is gone and comes back: what the runs remember of it', () => {
+test('the state tracks a node through shutdown, absence and return', () => {
   const w = listed(dead(), task('stopall', 0));
   const state = { ...w.state, lastSeenOnline: { 'home/pve1': NOW - MINUTE } };
   const step = (seenNow: World, now: number): void => {
@@ -370,7 +375,7 @@ test('a node that goes down, is gone and comes back: what the runs remember of i
   assert.equal(state.nodeStops['home/pve1'].backAt, null);
   step(world(), NOW + 2 * MINUTE);
   assert.equal(state.nodeStops['home/pve1'].backAt, NOW + 2 * MINUTE);
-  // A person's reboot is no outage; the next silence is one.
+  // A manual reboot is not an outage, but the next failure is.
   assert.deepEqual(state.returned, { 'home/pve1': { at: NOW + 2 * MINUTE } });
   step(dead(), NOW + 10 * MINUTE);
   step(world(), NOW + 13 * MINUTE);
@@ -382,7 +387,7 @@ test('a node that goes down, is gone and comes back: what the runs remember of i
 const byHand: Verdict = { kind: 'stopped-by-hand', reason: 'stopped by root@pam (vzstop)' };
 const DAY = 24 * HOUR;
 
-test('people are told again once a day, for as long as it lasts', () => {
+test('sends a reminder once a day while the guest stays stopped', () => {
   const record = { ...emptyGuestState(), current: at('pve1/101@0') };
   let now = updateCounts(record, byHand, containerOf(), NOW);
   assert.deepEqual([now.stoppedSince, now.stoppedToldAt], [NOW, NOW]);
@@ -397,10 +402,10 @@ test('people are told again once a day, for as long as it lasts', () => {
     false,
   );
   const back = updateCounts(told, byHand, containerOf(), NOW);
-  assert.equal(back.stoppedToldAt, NOW, 'the clock was set back: the day begins anew');
+  assert.equal(back.stoppedToldAt, NOW, 'the clock was set back, so the day starts again');
 });
 
-test('a reboot of its node is not remembered as a stop of its own, and moves no count', () => {
+test('a node reboot is not remembered as a manual stop of the guest, and changes no count', () => {
   const record = {
     ...emptyGuestState(),
     current: at('pve1/101@0'),
@@ -411,7 +416,7 @@ test('a reboot of its node is not remembered as a stop of its own, and moves no 
   assert.deepEqual([after.stoppedByHand, after.stoppedSince, after.failures], [null, null, 1]);
 });
 
-test('another copy that is stopped by hand begins a story of its own', () => {
+test('a manual stop of another copy starts a new record', () => {
   const record = { ...emptyGuestState(), current: at('pve1/101@0') };
   const first = updateCounts(record, byHand, containerOf(), NOW);
   const moved = { ...first, current: at('pve2/1000101@1') };

@@ -1,4 +1,4 @@
-/** Tests when a failover starts a standby, and when it restores all the same. */
+/** Tests when a failover starts a standby, and when it restores a backup instead. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Decision } from '../../lib/model/decision.ts';
@@ -10,7 +10,7 @@ import { dueWorld, type World } from './world.ts';
 const { vmid: VMID, source } = seenStandby();
 const target = { cluster: 'home', node: 'pve3' };
 
-/** Its node is dead, its newest backup is an hour old, and a standby on pve3 holds it. */
+/** The guest's node has failed, its newest backup is an hour old, and a standby on pve3 holds it. */
 function withStandby(...standbys: readonly Partial<ObservedStandby>[]): World {
   const all = (standbys.length === 0 ? [{}] : standbys).map(seenStandby);
   return dueWorld()
@@ -33,7 +33,7 @@ function withStandby(...standbys: readonly Partial<ObservedStandby>[]): World {
 const started = ({ action }: Decision): number | undefined => action?.standby?.vmid;
 const why = ({ rejected }: Decision): string => rejected.map((one) => `${one.what}: ${one.why}`).join('; ');
 
-test('a standby of the very backup is started where it is, whatever comes first in nodes', () => {
+test('starts a standby of the chosen backup on its node, regardless of the order of nodes', () => {
   const decision = withStandby().decides();
   assert.deepEqual(decision.action?.standby, { vmid: VMID, node: 'pve3', volid: source });
   assert.deepEqual(decision.action.target, target);
@@ -41,7 +41,7 @@ test('a standby of the very backup is started where it is, whatever comes first 
   assert.match(decision.why, /^start the standby CT 999100101 on pve3, restored from the backup of 1 h ago/);
 });
 
-test('it needs no room for its disks, and no backup storage', () => {
+test('a standby needs neither free disk space nor the backup storage', () => {
   const full = withStandby().but((w) => {
     for (const storage of w.view.storages)
       if (storage.node === 'pve3')
@@ -58,19 +58,19 @@ for (const [what, patch, reason] of [
   ['would start with its node', { onboot: true }, /onboot=1/],
   ['is connected', { cutOff: false }, /connected its network/],
   [
-    'has the network of another container',
+    'has the network of another guest',
     { nets: { net0: 'name=eth0,hwaddr=BC:24:11:09:09:09' } },
     /another guest/,
   ],
 ] as const)
-  test(`one that ${what} is left alone, and the backup is restored`, () => {
+  test(`a standby that ${what} is left alone, and the backup is restored`, () => {
     const decision = withStandby(patch).decides();
     assert.equal(decision.kind, 'failover');
     assert.equal(started(decision), undefined);
     assert.match(why(decision), reason);
   });
 
-test('one of an older backup than the newest is not used', () => {
+test('a standby of an older backup than the newest is not used', () => {
   const decision = withStandby()
     .but((w) => void w.observation.backups.push(backupOf({ minutes: 5 })))
     .decides();
@@ -79,14 +79,14 @@ test('one of an older backup than the newest is not used', () => {
   assert.match(why(decision), /it holds .*11_00_00.*, and nas:backup\/ct101-5min is the one to use/);
 });
 
-test('of two the one that holds the newest backup is started', () => {
+test('of two standbys, the one with the newest backup is started', () => {
   const older = source.replace('11_00', '05_00');
   const two = withStandby({ source: older, backupAt: NOW - 7 * HOUR }, { vmid: VMID + 100_000 });
   two.observation.backups.push(backupOf({ volid: older, minutes: 420 }));
   assert.equal(started(two.decides()), VMID + 100_000);
 });
 
-test('of two whose backups have been pruned the newest data are started', () => {
+test('of two standbys whose backups were pruned, the one with the newest data is started', () => {
   const two = withStandby(
     { source: source.replace('11_00', '05_00'), backupAt: NOW - 7 * HOUR },
     { vmid: VMID + 100_000 },
@@ -95,7 +95,7 @@ test('of two whose backups have been pruned the newest data are started', () => 
   assert.equal(started(two.decides()), VMID + 100_000);
 });
 
-test('one of another container, or on another node than the inventory says, is none', () => {
+test('ignores a standby of another guest, or on another node than the inventory sets', () => {
   for (const patch of [{ container: 'web' }, { node: 'pve2' }]) {
     const decision = withStandby(patch).decides();
     assert.equal(started(decision), undefined);
@@ -103,7 +103,7 @@ test('one of another container, or on another node than the inventory says, is n
   }
 });
 
-test('a backup that was pruned lives on in its standby, as long as no newer one is listed', () => {
+test('a standby of a pruned backup is usable while no newer backup is listed', () => {
   const pruned = (...left: readonly number[]): World =>
     withStandby().but((w) => void (w.observation.backups = left.map((minutes) => backupOf({ minutes }))));
   const decision = pruned(300).decides();
@@ -126,7 +126,7 @@ test('a backup that was pruned lives on in its standby, as long as no newer one 
   );
 });
 
-test('nobody is asked for one that the inventory does not have, and a silent node says so', () => {
+test('reports a standby that is missing, or whose node does not respond', () => {
   const none = withStandby().but((w) => void (w.view.standbys = []));
   assert.match(why(none.decides()), /a standby: there is none on pve3 yet/);
   const { action } = withStandby().entry('dns', { standby: undefined }).decides();
@@ -135,14 +135,14 @@ test('nobody is asked for one that the inventory does not have, and a silent nod
   assert.match(why(silent.decides()), /a standby: pve3 does not answer/);
 });
 
-test('a person who wants another node, or another backup, gets a restore', () => {
+test('a request for another node or another backup gets a restore', () => {
   const asked = (request: object) => withStandby().decides('dns', { mode: 'by-hand', ...request });
   assert.equal(started(asked({})), VMID);
   assert.equal(started(asked({ to: target })), VMID);
   assert.equal(started(asked({ to: { cluster: 'home', node: 'pve2' } })), undefined);
 });
 
-test('a living source is stopped and backed up, standby or not', () => {
+test('a source on an online node is stopped and backed up even if there is a standby', () => {
   const hanging = withStandby().but((w) => {
     Object.assign(w.node('pve1'), { online: true, apiAnswers: true, netstat: [101] });
     w.view.details.push(detailOf('pve1', 101));

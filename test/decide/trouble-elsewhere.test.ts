@@ -1,4 +1,4 @@
-/** Tests a service whose own page answers while its check of something else fails. */
+/** Tests a service whose own page responds while its check of something else fails. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { externalFailure } from '../../lib/decide/health/external-failure.ts';
@@ -65,14 +65,14 @@ function found(
   );
 }
 
-test('another machine, another page of the same server, and a program are something else', () => {
+test('a failed check of another machine, another page or a program points elsewhere', () => {
   const nas = tcp('nas', '10.0.0.20', 2049);
   const health = page('health', 'http://10.0.0.101/health');
   const plugin: ProbeSpec = { ...common, kind: 'exec', label: 'plugin', path: '/x', args: [] };
   for (const other of [nas, health, plugin]) assert.equal(found([OWN, other], [other.label]), other.label);
 });
 
-test('its own trouble: its page is silent, or another service of its own is', () => {
+test('the guest itself is at fault if its page or another of its services does not respond', () => {
   const nas = tcp('nas', '10.0.0.20', 2049);
   const mail = tcp('mail', '10.0.0.101', 25);
   assert.equal(found([OWN, nas], ['own']), null);
@@ -82,7 +82,7 @@ test('its own trouble: its page is silent, or another service of its own is', ()
   assert.equal(found([mail, nas], ['nas']), null);
 });
 
-test('where its own address is not known, nobody can say whose trouble it is', () => {
+test('the fault cannot be located if the guest’s own address is unknown', () => {
   assert.equal(found([OWN, tcp('nas', '10.0.0.20', 2049)], ['nas'], []), null);
 });
 

@@ -17,7 +17,7 @@ function verdictOf(w: World, name = 'dns'): Verdict {
 const stopTask = { type: 'vzstop', user: 'root@pam', endedAt: NOW - 60_000, ok: true };
 const lost = probeOf('silent', 'ping 10.0.0.1');
 
-/** Four more containers on living nodes, of which `failing` fail. */
+/** Four more guests on online nodes, of which `failing` fail. */
 function neighbours(w: World, failing: number): World {
   for (const index of [0, 1, 2, 3]) {
     const name = `c${index}`;
@@ -35,23 +35,23 @@ function asked(require: 'all' | 'any', ...how: readonly Parameters<typeof probeO
 }
 
 const rows: readonly (readonly [string, Verdict['kind'], RegExp, World])[] = [
-  ['all probes pass', 'healthy', /1 of 1 probes pass, slowest 3 ms/, world()],
-  ['a probe is refused', 'unhealthy', /connection refused/, world().answers('dns', 'refused')],
+  ['all checks pass', 'healthy', /1 of 1 probes pass, slowest 3 ms/, world()],
+  ['a check is refused', 'unhealthy', /connection refused/, world().answers('dns', 'refused')],
   ['its node is known offline', 'unhealthy', /node pve1 is offline/, world().dies('pve1')],
   [
-    'the container stopped by itself',
+    'the guest stopped unexpectedly',
     'unhealthy',
     /it is stopped on pve1/,
     world().answers('dns', 'silent').stops('pve1', 101),
   ],
   [
-    'a person stopped it',
+    'an operator stopped it',
     'stopped-by-hand',
     /stopped by root@pam \(vzstop\)/,
     world().answers('dns', 'silent').stops('pve1', 101, { lastTask: stopTask }),
   ],
   [
-    'a person shut it down',
+    'an operator shut it down',
     'stopped-by-hand',
     /vzshutdown/,
     world()
@@ -75,7 +75,7 @@ const rows: readonly (readonly [string, Verdict['kind'], RegExp, World])[] = [
       .stops('pve1', 101, { lastTask: { ...stopTask, type: 'vzstart' } }),
   ],
   [
-    'we stopped it ourselves',
+    'ProxWarden stopped it',
     'unhealthy',
     /stopped on pve1/,
     world()
@@ -83,25 +83,25 @@ const rows: readonly (readonly [string, Verdict['kind'], RegExp, World])[] = [
       .stops('pve1', 101, { lastTask: { ...stopTask, ours: true } }),
   ],
   [
-    'its node died after a person had stopped it',
+    'its node failed after an operator had stopped it',
     'stopped-by-hand',
     /stopped by root@pam; pve1 can't be asked now/,
     world().stops('pve1', 101).dies('pve1').record('dns', { stoppedByHand: 'stopped by root@pam' }),
   ],
   [
-    'its node died after it had been seen running again',
+    'its node failed after it had been seen running again',
     'unhealthy',
     /pve1 is offline/,
     world().dies('pve1').record('dns', { stoppedByHand: 'stopped by root@pam' }),
   ],
   [
-    'it runs again after a stop by hand',
+    'it runs again after a manual stop',
     'unhealthy',
     /connection refused/,
     world().answers('dns', 'refused').changeDetail('pve1', 101, { lastTask: stopTask }),
   ],
   [
-    'fewer than half of the canaries answer',
+    'fewer than half of the canaries respond',
     'inconclusive',
     /only 0 of 2 canaries answer/,
     world()
@@ -109,7 +109,7 @@ const rows: readonly (readonly [string, Verdict['kind'], RegExp, World])[] = [
       .but((w) => w.observation.canaries.splice(0, 2, lost, lost)),
   ],
   [
-    'half of the canaries answer',
+    'half of the canaries respond',
     'unhealthy',
     /offline/,
     world()
@@ -125,7 +125,7 @@ const rows: readonly (readonly [string, Verdict['kind'], RegExp, World])[] = [
       .but((w) => w.observation.canaries.splice(0, 2)),
   ],
   [
-    'no quorate view can be had',
+    'there is no quorate view',
     'inconclusive',
     /no node with quorum answers/,
     world()
@@ -153,7 +153,7 @@ const rows: readonly (readonly [string, Verdict['kind'], RegExp, World])[] = [
       .but((w) => void Object.assign(w.view.endpoints[2] ?? {}, { online: ['pve3'] })),
   ],
   [
-    'the others call its node offline, and its own API answers',
+    'the others report its node offline, but the node’s API responds',
     'inconclusive',
     /disagree: the others say that pve1 is offline, and its own API answers/,
     world()
@@ -161,7 +161,7 @@ const rows: readonly (readonly [string, Verdict['kind'], RegExp, World])[] = [
       .but((w) => void Object.assign(w.view.endpoints[0] ?? {}, { ok: true })),
   ],
   [
-    'that is so of another node',
+    'the views disagree only about another node',
     'unhealthy',
     /node pve1 is offline/,
     world()
@@ -173,7 +173,7 @@ const rows: readonly (readonly [string, Verdict['kind'], RegExp, World])[] = [
       }),
   ],
   [
-    'two quorate views differ, and it answers',
+    'two quorate views differ, and it passes its checks',
     'healthy',
     /probes pass/,
     world().but((w) => void Object.assign(w.view.endpoints[2] ?? {}, { online: ['pve3'] })),
@@ -189,7 +189,7 @@ const rows: readonly (readonly [string, Verdict['kind'], RegExp, World])[] = [
       }),
   ],
   [
-    'it was not probed in this run',
+    'it was not checked in this run',
     'inconclusive',
     /not probed/,
     world().but((w) => {
@@ -197,20 +197,20 @@ const rows: readonly (readonly [string, Verdict['kind'], RegExp, World])[] = [
     }),
   ],
   [
-    'most containers on living nodes fail with it',
+    'most guests on online nodes fail with it',
     'inconclusive',
     /so do 3 of 5 services on live nodes/,
     neighbours(world().answers('dns', 'silent'), 2),
   ],
   ['a minority fails with it', 'unhealthy', /refused/, neighbours(world().answers('dns', 'refused'), 1)],
   [
-    'most fail on living nodes, but its own node is known offline',
+    'most fail on online nodes, but its own node is known offline',
     'unhealthy',
     /node pve1 is offline/,
     neighbours(world().dies('pve1'), 3),
   ],
   [
-    'most fail, but the cluster says that it is stopped',
+    'most fail, but the cluster reports it stopped',
     'unhealthy',
     /stopped on pve1/,
     neighbours(world().answers('dns', 'silent').stops('pve1', 101), 3),
@@ -222,19 +222,19 @@ const rows: readonly (readonly [string, Verdict['kind'], RegExp, World])[] = [
     world().answers('dns', 'unasked'),
   ],
   [
-    'one check could not ask, the other was refused',
+    'one check could not run, and the other was refused',
     'unhealthy',
     /connection refused \(and 1 more\)/,
     asked('all', 'unasked', 'refused'),
   ],
   [
-    'any of two is wanted: one was refused, the other could not ask',
+    'with require: any, one check was refused and the other could not run',
     'inconclusive',
     /refused \(and 1 more\): that says nothing/,
     asked('any', 'refused', 'unasked'),
   ],
   [
-    'one check passes, the other could not ask',
+    'one check passes, and the other could not run',
     'inconclusive',
     /name not found/,
     asked('all', 'ok', 'unasked'),
@@ -260,7 +260,7 @@ for (const [what, kind, reason, w] of rows)
     assert.match(verdict.reason, reason);
   });
 
-test('probes that pass count even without a view', () => {
+test('passed checks count even without a view', () => {
   const w = world().but((x) => {
     x.view.via = null;
     x.observation.canaries = [lost, lost];
@@ -268,7 +268,7 @@ test('probes that pass count even without a view', () => {
   assert.equal(verdictOf(w).kind, 'healthy');
 });
 
-test('containers on dead nodes do not make a mass failure', () => {
+test('guests on failed nodes do not count toward a mass failure', () => {
   const w = neighbours(world().answers('dns', 'refused'), 0);
   for (const name of ['x', 'y', 'z']) w.has({ name, vmid: 120 + name.charCodeAt(0) }, 'pve2');
   w.dies('pve2');
@@ -276,8 +276,12 @@ test('containers on dead nodes do not make a mass failure', () => {
 });
 
 for (const [what, silent, kind] of [
-  ['one that has just died, and is not called offline yet, explains its containers', ['pve1'], 'unhealthy'],
-  ['most nodes that are silent explain nothing', ['pve1', 'pve2'], 'inconclusive'],
+  [
+    'a node that has just failed explains its guests’ failures before it is reported offline',
+    ['pve1'],
+    'unhealthy',
+  ],
+  ['a majority of unresponsive nodes explains nothing', ['pve1', 'pve2'], 'inconclusive'],
 ] as const)
   test(`nodes: ${what}`, () => {
     const w = world().answers('dns', 'silent').has({ name: 'web', vmid: 102 }).answers('web', 'silent');
@@ -298,7 +302,7 @@ test('`off` is not assessed at all', () => {
   assert.deepEqual(assess(w.inventory, w.observation, w.state), []);
 });
 
-test('require: all wants every probe, any wants one, and no probe is no pass', () => {
+test('require: all needs every check, any needs one, and an empty list does not pass', () => {
   const mixed = [probeOf('ok'), probeOf('silent')];
   assert.equal(probesPass(containerOf({ require: 'all' }), mixed), false);
   assert.equal(probesPass(containerOf({ require: 'any' }), mixed), true);
@@ -360,7 +364,7 @@ function kindOf(found: ReturnType<typeof assess>, name: string): string | undefi
   return found.find((a) => a.guest.name === name)?.verdict.kind;
 }
 
-test('a cluster that cannot be seen at all does not hold up another, with all its canaries and containers', () => {
+test('an unreachable cluster, with its canaries and guests, does not block another cluster', () => {
   const found = besideAnother(neighbours(world().answers('dns', 'refused'), 0), {
     seen: false,
     failing: 9,
@@ -369,7 +373,7 @@ test('a cluster that cannot be seen at all does not hold up another, with all it
   assert.deepEqual([kindOf(found, 'dns'), kindOf(found, 'a0')], ['unhealthy', 'inconclusive']);
 });
 
-test('most containers of all the clusters that are seen fail: inconclusive', () => {
+test('health is inconclusive if most guests of all reachable clusters fail', () => {
   const found = besideAnother(neighbours(world().answers('dns', 'silent'), 0), {
     seen: true,
     failing: 9,
@@ -378,7 +382,7 @@ test('most containers of all the clusters that are seen fail: inconclusive', () 
   assert.equal(kindOf(found, 'dns'), 'inconclusive');
 });
 
-test('another cluster that is well does not hide that most of this one fails together', () => {
+test('a healthy cluster does not hide a mass failure in another', () => {
   const found = besideAnother(neighbours(world().answers('dns', 'silent'), 3), {
     seen: true,
     failing: 0,
@@ -387,7 +391,7 @@ test('another cluster that is well does not hide that most of this one fails tog
   assert.equal(kindOf(found, 'dns'), 'inconclusive');
 });
 
-test('a cluster without canaries of its own rests on those of the others', () => {
+test('a cluster without canaries relies on those of the other clusters', () => {
   const w = neighbours(world().answers('dns', 'refused'), 0);
   const { inventory, observation, state } = w;
   const home = inventory.clusters['home'];
@@ -406,7 +410,7 @@ test('a cluster without canaries of its own rests on those of the others', () =>
   assert.equal(kindOf(found, 'dns'), 'inconclusive');
 });
 
-/** Only dns and c0 are asked, and neither answers. The state knows that `failing` of the others have failed. */
+/** Only dns and c0 are checked, and neither responds. The state knows that `failing` of the others have failed. */
 function askedByName(failing: number): World {
   const w = neighbours(world().answers('dns', 'silent'), 1);
   for (const index of [1, 2, 3]) {
@@ -417,13 +421,13 @@ function askedByName(failing: number): World {
   return w;
 }
 
-test('those that are asked after by name are not all there are: what is known of the others counts', () => {
+test('a check of named guests also counts what the state knows of the others', () => {
   assert.equal(verdictOf(askedByName(0)).kind, 'unhealthy');
   assert.equal(verdictOf(askedByName(0), 'c0').kind, 'unhealthy');
   assert.match(verdictOf(askedByName(1)).reason, /so do 3 of 5 services on live nodes/);
 });
 
-/** There are three containers, and their checks get bad answers from these addresses; `name`: the check uses a name that led there. */
+/** Three guests whose checks get bad responses from these addresses; `name`: the check uses a name that resolved to it. */
 function threeAnswerFrom(addresses: readonly string[], name = false): World {
   const w = world();
   const names = ['dns', 'web', 'wiki'];
@@ -450,34 +454,34 @@ function threeAnswerFrom(addresses: readonly string[], name = false): World {
 const SHARED = ['10.0.0.9', '10.0.0.9', '10.0.0.9'];
 for (const [what, w, kinds] of [
   [
-    'three that answer, each from its own address, are three failures',
+    'bad responses from three separate addresses are three failures',
     threeAnswerFrom(['10.0.0.101', '10.0.0.102', '10.0.0.103']),
     ['unhealthy', 'unhealthy', 'unhealthy'],
   ],
   [
-    'one address that answers for all (a proxy) says nothing of any',
+    'a bad response from one proxy for all guests is inconclusive',
     threeAnswerFrom(SHARED),
     ['inconclusive', 'inconclusive', 'inconclusive'],
   ],
   [
-    'nor does a portal to which all names lead',
+    'a bad response from a portal to which all names resolve is inconclusive',
     threeAnswerFrom(SHARED, true),
     ['inconclusive', 'inconclusive', 'inconclusive'],
   ],
   [
-    'a proxy that is one of them fails itself',
+    'a proxy that is one of the guests counts as failed itself',
     threeAnswerFrom(['10.0.0.102', '10.0.0.102', '10.0.0.102']),
     ['inconclusive', 'unhealthy', 'inconclusive'],
   ],
 ] as const)
-  test(`fail together: ${what}`, () => {
+  test(`mass failure: ${what}`, () => {
     assert.deepEqual(
       ['dns', 'web', 'wiki'].map((name) => verdictOf(w, name).kind),
       kinds,
     );
   });
 
-test('fail together: what answers is a failure, also beside most that are silent', () => {
+test('mass failure: a bad response counts as a failure even if most guests do not respond', () => {
   const w = neighbours(world().answers('dns', 'refused'), 3);
   assert.deepEqual([verdictOf(w).kind, verdictOf(w, 'c0').kind], ['unhealthy', 'inconclusive']);
 });

@@ -14,7 +14,7 @@ function issues(config: string, acceptLoss: readonly string[] = []): string[] {
   );
 }
 
-test('an ordinary virtual machine comes back whole', () => {
+test('an ordinary VM is restored completely', () => {
   assert.deepEqual(
     issues(`agent: 1
 boot: order=scsi0
@@ -29,7 +29,7 @@ tpmstate0: local:201/vm-201-disk-2.raw,size=4M`),
   );
 });
 
-test('a disk that no backup holds, and a stick of its node: refused until they are accepted by name', () => {
+test('an excluded disk and a USB device block until the inventory accepts their loss', () => {
   const config = 'scsi0: local:1,size=8G\nscsi1: local:2,backup=0,size=8G\nusb0: host=10c4:ea60';
   assert.deepEqual(issues(config), [
     'blocks: scsi1 is left out of backups: the copy would lack that disk',
@@ -53,7 +53,7 @@ test('a PCI device needs a resource mapping, or its loss is accepted', () => {
   ]);
 });
 
-test('a port of its node, and a folder that it shares, are said and bar nothing', () => {
+test('a serial port and a shared directory are reported, but do not block', () => {
   assert.deepEqual(issues('serial0: /dev/ttyS0\nvirtiofs0: photos,cache=auto\nrng0: source=/dev/hwrng'), [
     'loses: serial0 is a port of its node (/dev/ttyS0): it starts only where there is one, too',
     "loses: virtiofs0 shares the directory photos, which is in no backup: the copy gets the target's directory",
@@ -61,7 +61,7 @@ test('a port of its node, and a folder that it shares, are said and bar nothing'
   ]);
 });
 
-test('no second copy gets the folder that the original writes to', () => {
+test('a second copy never gets the directory that the original writes to', () => {
   const config = vmFacts(configFromText('virtiofs0: photos'));
   const [found] = hazardsOf(config, UNKNOWN_PRIVILEGES, 'a test copy', []);
   assert.equal(found?.severity, 'blocks');
@@ -71,14 +71,14 @@ test('no second copy gets the folder that the original writes to', () => {
   );
 });
 
-test('what runs as root on the other node is said, a hibernated one is woken first', () => {
+test('reports what runs as root on the target node, and blocks a hibernated VM', () => {
   assert.deepEqual(issues('args: -device x\nhookscript: local:snippets/up.sh\nlock: suspended'), [
     'blocks: it is hibernated, and so can be neither backed up nor stopped',
     'loses: its hookscript local:snippets/up.sh and args come along and run as root on the other node, too',
   ]);
 });
 
-test('what only containers can have is refused with its way out', () => {
+test('blocks a failover of a VM with container-only settings, and names the fix', () => {
   const guest = containerOf({ failover: { identity: 'same-vmid', restoreVia: 'shell' } });
   const found = guestIssues(guest, vmFacts(configFromText('scsi0: local:1,size=8G')), UNKNOWN_PRIVILEGES);
   assert.deepEqual(
@@ -90,7 +90,7 @@ test('what only containers can have is refused with its way out', () => {
   );
 });
 
-test('what an inventory may say of containers only is said with the way out', () => {
+test('reports container-only inventory settings on a VM, and names the fix', () => {
   const guest = containerOf({ failover: { identity: 'same-vmid', restoreVia: 'shell' } });
   assert.deepEqual(
     vmLimitations(guest.failover).map(({ what, fix }) => `${what} → ${fix}`),

@@ -27,15 +27,15 @@ function armed(patch: { state?: string; mode?: string; service?: string; version
 interface Story {
   readonly before?: World;
   readonly after?: World;
-  /** The looks, in seconds since the last one that saw the node online. */
+  /** The polls, in seconds since the last one that saw the node online. */
   readonly looks?: readonly number[];
-  /** How far the HA manager's clock is behind the runner's. */
+  /** How far the HA manager's clock is behind that of the ProxWarden host. */
   readonly masterLag?: number;
-  /** The time that the LRM last wrote, at the last look. */
+  /** The time that the LRM last wrote, at the last poll. */
   readonly word?: number;
 }
 
-/** Returns the watchdog's state at the last look. Each look is folded, as by a run of cron. */
+/** Returns the watchdog's state at the last poll. Each poll is recorded, as by a cron run. */
 function told({ before = armed(), after = armed(), looks = [60, 260], masterLag = 0, word = 7 }: Story) {
   const known: State['watchdogs'] = {};
   updateWatchdogs(known, before.view, ['pve1']);
@@ -55,7 +55,7 @@ function told({ before = armed(), after = armed(), looks = [60, 260], masterLag 
 }
 
 const TABLE: readonly (readonly [string, 'off' | 'unknown', RegExp, Story])[] = [
-  ['armed, and silent for more than three minutes', 'off', /has had 3 min 20 s without quorum/, {}],
+  ['armed, and not responding for more than three minutes', 'off', /has had 3 min 20 s without quorum/, {}],
   ['exactly three minutes', 'off', /3 min/, { looks: [60, 240] }],
   ['a second less', 'unknown', /has had its time in 1 s$/, { looks: [60, 239] }],
   ['seen offline for the first time', 'unknown', /in 3 min$/, { looks: [60] }],
@@ -66,14 +66,14 @@ const TABLE: readonly (readonly [string, 'off' | 'unknown', RegExp, Story])[] = 
     { before: armed({ state: 'wait_for_agent_lock' }) },
   ],
   [
-    'active, but no resource kept it so',
+    'active, but without a resource that keeps it armed',
     'unknown',
     /was not seen armed/,
     { before: armed({ service: 'none' }) },
   ],
-  ['only an inert guard', 'unknown', /was not seen armed/, { before: armed({ service: 'disabled' }) }],
+  ['only an autostart block', 'unknown', /was not seen armed/, { before: armed({ service: 'disabled' }) }],
   [
-    'its last word is idle',
+    'the last LRM status is idle',
     'unknown',
     /last word of its HA service \(LRM\) is wait_for/,
     { after: armed({ state: 'wait_for_agent_lock' }) },
@@ -84,16 +84,16 @@ const TABLE: readonly (readonly [string, 'off' | 'unknown', RegExp, Story])[] = 
     /last word of its HA service \(LRM\) is shutdown mode/,
     { after: armed({ mode: 'shutdown' }) },
   ],
-  ['it has written a word since: it was back', 'unknown', /in 3 min$/, { word: 8 }],
+  ['the LRM has written its status since, so the node had recovered', 'unknown', /in 3 min$/, { word: 8 }],
   [
-    'the runner’s clock has jumped, the manager’s has not',
+    'the host’s clock has jumped, but the manager’s has not',
     'unknown',
     /its time in 3 min$/,
     { masterLag: 200 },
   ],
-  ['the runner’s clock was set back', 'unknown', /in 3 min 10 s|in 3 min$/, { looks: [60, 50] }],
+  ['the host’s clock was set back', 'unknown', /in 3 min 10 s|in 3 min$/, { looks: [60, 50] }],
   [
-    'nobody has looked for ten minutes: it may have gone idle',
+    'there was no poll for ten minutes, so it may have gone idle',
     'unknown',
     /switched off in between/,
     { looks: [600, 900] },
@@ -106,12 +106,12 @@ const TABLE: readonly (readonly [string, 'off' | 'unknown', RegExp, Story])[] = 
   ],
 ];
 for (const [what, power, detail, story] of TABLE)
-  test(`a watchdog says ${power}: ${what}`, () => {
+  test(`a watchdog reports ${power}: ${what}`, () => {
     const read = told(story);
     assert.deepEqual([read.power, detail.test(read.detail)], [power, true], read.detail);
   });
 
-test('back online with an active LRM: what was counted is forgotten', () => {
+test('the timer resets when the node is back online with an active LRM', () => {
   const known: State['watchdogs'] = {};
   updateWatchdogs(known, armed().view, ['pve1']);
   updateWatchdogs(known, armed().dies('pve1').view, ['pve1']);
@@ -122,13 +122,13 @@ test('back online with an active LRM: what was counted is forgotten', () => {
   assert.equal(known['home/pve1'], undefined);
 });
 
-test('without quorum nothing is learnt', () => {
+test('nothing is recorded without quorum', () => {
   const known: State['watchdogs'] = {};
   updateWatchdogs(known, armed().but((w) => (w.view.quorate = false)).view, ['pve1']);
   assert.deepEqual(known, {});
 });
 
-test('P3 by a watchdog: a plug that is on does not contradict it; anything that answers does', () => {
+test('a watchdog’s proof is contradicted by any response, but not by a plug that is on', () => {
   const proof = (w: World) =>
     proofOf({
       copy: at('pve1/101@0'),
@@ -144,7 +144,7 @@ test('P3 by a watchdog: a plug that is on does not contradict it; anything that 
   assert.equal(proof(w().but((x) => (x.node('pve1').online = true))).level, 0);
 });
 
-test('its time is waited for, and nobody is called; a person who asks is told; other gates block as ever', () => {
+test('waits for the watchdog without an alert, explains the wait to a manual request, and applies the other gates', () => {
   const waiting = (): World =>
     world()
       .dies('pve1')

@@ -22,30 +22,42 @@ function barOf({ returned, movedAt, sourceAlive = false, asked = false }: Given)
   return homeTarget(HOME, { guest: containerOf(), record, state, now: NOW, sourceAlive, asked }).bar;
 }
 
-/** The node came back this long ago; `outage`: after a silence that nobody had caused on purpose. */
+/** The node recovered this long ago; `outage`: after an unplanned failure. */
 const back = (ago: number, outage = ago): State['returned'] => ({
   'home/pve1': { at: NOW - ago, outageAt: NOW - outage },
 });
 
 const rows: readonly (readonly [string, Given, RegExp | null])[] = [
-  ['a home that has not been away', {}, null],
-  ['for what was on a dead node: not in the first five minutes', { returned: back(4 * MINUTE) }, /for 4 min/],
-  ['for what was on a dead node: from then on', { returned: back(5 * MINUTE) }, null],
-  ['a person who asks needs not wait', { returned: back(MINUTE), asked: true }, null],
+  ['allows a home node that has not been down', {}, null],
   [
-    'from a living node: not on the day of an outage',
+    'from a failed node: not in the first five minutes after the home node’s return',
+    { returned: back(4 * MINUTE) },
+    /for 4 min/,
+  ],
+  ['from a failed node: allowed after five minutes', { returned: back(5 * MINUTE) }, null],
+  ['a manual request does not wait', { returned: back(MINUTE), asked: true }, null],
+  [
+    'from an online node: not on the day of an outage',
     { returned: back(23 * HOUR), sourceAlive: true },
     /outage/,
   ],
-  ['from a living node: after a day', { returned: back(DAY), sourceAlive: true }, null],
+  ['from an online node: allowed after a day', { returned: back(DAY), sourceAlive: true }, null],
   [
-    'from a living node: a reboot since, on purpose, is no outage',
+    'from an online node: a planned reboot is not an outage',
     { returned: back(HOUR, 2 * DAY), sourceAlive: true },
     null,
   ],
-  ['from a living node: not after it was moved today', { movedAt: NOW - HOUR, sourceAlive: true }, /1 h ago/],
-  ['from a dead node: moved today or not', { movedAt: NOW - HOUR }, null],
-  ['a time to come was before the clock was set back', { returned: back(-HOUR), sourceAlive: true }, null],
+  [
+    'from an online node: not if the guest was moved today',
+    { movedAt: NOW - HOUR, sourceAlive: true },
+    /1 h ago/,
+  ],
+  ['from a failed node: allowed even if the guest was moved today', { movedAt: NOW - HOUR }, null],
+  [
+    'ignores a return time in the future after the clock was set back',
+    { returned: back(-HOUR), sourceAlive: true },
+    null,
+  ],
 ];
 for (const [what, given, expected] of rows)
   test(what, () => {
@@ -54,12 +66,12 @@ for (const [what, given, expected] of rows)
     else assert.match(found?.what ?? '', expected);
   });
 
-test('only the first minutes pass by themselves soon enough to wait for', () => {
+test('only the first five minutes are short enough to wait for', () => {
   assert.equal(barOf({ returned: back(MINUTE) })?.waits, true);
   assert.equal(barOf({ returned: back(HOUR), sourceAlive: true })?.waits, undefined);
 });
 
-/** The container is on pve2, which has died, and its list names these nodes. */
+/** The guest is on pve2, which has failed, and its list names these nodes. */
 function placed(nodes: readonly string[], home: PlacementInput['home'], w: World = world().dies('pve2')) {
   return choosePlacement({
     guest: containerOf({ nodes: nodes.map((node) => ({ cluster: 'home', node })) }),
@@ -78,13 +90,13 @@ const nodesOf = ({ targets }: ReturnType<typeof placed>): string[] => targets.ma
 const free: HomeTarget = { target: HOME, bar: null };
 const barred: HomeTarget = { target: HOME, bar: { what: 'too early', fix: null, waits: true } };
 
-test('home takes it when no node of its list can', () => {
+test('the home node takes the guest if no node of its list can', () => {
   assert.deepEqual(nodesOf(placed(['pve2'], free)), ['pve1']);
   assert.deepEqual(nodesOf(placed(['pve2', 'pve3'], free)), ['pve3']);
   assert.deepEqual(nodesOf(placed(['pve2'], undefined)), []);
 });
 
-test('a home that its list names has the same times', () => {
+test('the same delays apply to a home node in the guest’s list', () => {
   assert.deepEqual(nodesOf(placed(['pve2', 'pve3', 'pve1'], free)), ['pve3', 'pve1']);
   const early = placed(['pve2', 'pve1'], barred);
   assert.deepEqual(nodesOf(early), []);

@@ -1,4 +1,4 @@
-/** Worlds for the tests of decisions: a healthy cluster of three nodes, and short methods for its troubles. */
+/** Worlds for the tests of decisions: a healthy cluster of three nodes, and short methods that add faults. */
 import { decide } from '../../lib/decide/decide.ts';
 import { PROXWARDEN_TAG, type Lineage } from '../../lib/model/copies/lineage.ts';
 import type {
@@ -85,7 +85,7 @@ export class World {
     };
   }
 
-  /** Adds a container to the inventory. Its original runs on `on` (null: there is none) and answers. */
+  /** Adds a guest to the inventory. Its original runs on `on` (null: there is none) and passes its checks. */
   has(patch: ContainerPatch = {}, on: string | null = 'pve1'): this {
     const guest = containerOf(patch);
     const { name, vmid } = guest;
@@ -107,7 +107,7 @@ export class World {
     return this;
   }
 
-  /** Sets how much memory a guest uses, in bytes. A missing guest is added as a stranger's. */
+  /** Sets how much memory a guest uses, in bytes. A missing guest is added as an unrelated one. */
   uses(node: string, vmid: number, memUsed: number): this {
     const guest = this.view.guests.find((g) => g.node === node && g.vmid === vmid);
     if (guest === undefined) this.view.guests.push(guestOf(node, vmid, { memUsed }));
@@ -136,7 +136,7 @@ export class World {
     return this;
   }
 
-  /** Stops a guest, as its own node says: no interface, onboot=0. `detail` may name the task that a person asked for. */
+  /** Stops a guest, as its own node reports: no interface, onboot=0. `detail` may name an operator's task. */
   stops(node: string, vmid: number, detail: Partial<GuestDetail> = {}): this {
     const guest = this.view.guests.find((g) => g.node === node && g.vmid === vmid);
     if (guest !== undefined) guest.status = 'stopped';
@@ -154,7 +154,7 @@ export class World {
     return this;
   }
 
-  /** Makes a node die: it is offline for the others, its API is gone, and its guests are as the others last saw them. */
+  /** Fails a node: it is offline for the others, its API is gone, and its guests are as the others last saw them. */
   dies(name: string): this {
     Object.assign(this.node(name), { online: false, apiAnswers: false, netstat: null, pingAnswers: false });
     this.state.silent[`home/${name}`] = { since: NOW - 3 * MINUTE, at: NOW };
@@ -173,7 +173,7 @@ export class World {
     return this;
   }
 
-  /** Lets five minutes pass, after which lists only know the vmids of a dead node's guests. */
+  /** Lets five minutes pass, after which lists only have the vmids of a failed node's guests. */
   forgets(name: string): this {
     this.view.guests = this.view.guests.map((g) =>
       g.node === name ? { ...g, name: '', status: 'unknown', tags: [], memMax: null } : g,
@@ -300,7 +300,7 @@ export function world(): World {
   return new World(['pve1', 'pve2', 'pve3']).has();
 }
 
-/** The node of `dns` is dead, its plug says off, and it has failed three times: a failover is due. */
+/** The node of `dns` has failed, its plug reports off, and `dns` has failed three times: a failover is due. */
 export function dueWorld(): World {
   return world().dies('pve1').plug('pve1').reads('pve1', 'off').failed();
 }

@@ -34,7 +34,7 @@ function say(w: World, node: string): void {
   clearAlarmIfConfirmed(w.state, `home/${node}`);
 }
 
-test('only a node that was online at the fence and not seen for a minute after it', () => {
+test('suspects the wrong plug only if another node was online at the fence and gone for a minute after it', () => {
   const why = (w: World): string => wrongPlugAlarm(w.state, w.view) ?? '';
   const text = 'pve3 went down within a minute of the fence of pve1: perhaps the wrong plug';
   for (const seen of [undefined, FENCED_AT - MINUTE, FENCED_AT + MINUTE]) assert.equal(why(both(seen)), text);
@@ -44,7 +44,7 @@ test('only a node that was online at the fence and not seen for a minute after i
   assert.equal(why(other), '');
 });
 
-test('one whose API falls silent is doubted for a minute, and nothing of it is kept', () => {
+test('a node whose API stops responding causes a doubt for a minute, which is not recorded', () => {
   const w = world().dies('pve1');
   w.node('pve3').apiAnswers = false;
   w.state.fenced['home/pve1'] = { at: NOW, othersOnline: ['pve2', 'pve3'] };
@@ -54,7 +54,7 @@ test('one whose API falls silent is doubted for a minute, and nothing of it is k
   assert.equal(fenceDoubt(w.state, w.view, 'pve1'), null);
 });
 
-test('it is noted of both, whose fences are known no more, and ends when both are said to be off', () => {
+test('the alarm marks both fences as unverified, and ends when both nodes are confirmed off', () => {
   const w = both();
   const fence = w.inventory.clusters['home']?.nodes['pve1']?.fence[0];
   if (fence !== undefined) w.state.takesDown['home/pve1'] = { [fenceFingerprint(fence)]: NOW };
@@ -67,11 +67,11 @@ test('it is noted of both, whose fences are known no more, and ends when both ar
   say(w, 'pve3');
   assert.equal(wrongPlugAlarm(w.state, w.view), null);
   recordWrongPlugs(w.state, w.view);
-  assert.equal(wrongPlugAlarm(w.state, w.view), null, 'the next look does not begin it again');
+  assert.equal(wrongPlugAlarm(w.state, w.view), null, 'the next poll does not raise it again');
   assert.match(fenceDoubt(w.state, w.view, 'pve1')?.why ?? '', /nobody has rehearsed it since/);
 });
 
-test('it ends when one of them is back; what was said of the other may have been meant of that one', () => {
+test('the alarm ends when one node recovers, and voids the confirmation of the other', () => {
   const w = noted();
   say(w, 'pve1');
   Object.assign(w.node('pve3'), { online: true, apiAnswers: true });
@@ -81,7 +81,7 @@ test('it ends when one of them is back; what was said of the other may have been
   assert.deepEqual(fenceDoubt(w.state, w.view, 'pve1')?.others, []);
 });
 
-test('once a rehearsal has seen it take its own node down, it counts again', () => {
+test('a fence is trusted again once a rehearsal has powered off the right node', () => {
   const w = noted();
   say(w, 'pve1');
   say(w, 'pve3');
@@ -90,7 +90,7 @@ test('once a rehearsal has seen it take its own node down, it counts again', () 
   assert.notEqual(fenceDoubt(w.state, w.view, 'pve3'), null);
 });
 
-test('three of one strip: each of them has to be said', () => {
+test('each of three nodes on one power strip has to be confirmed', () => {
   const w = both();
   w.dies('pve2');
   recordWrongPlugs(w.state, w.view);
@@ -101,7 +101,7 @@ test('three of one strip: each of them has to be said', () => {
   assert.equal(wrongPlugAlarm(w.state, w.view), null);
 });
 
-test('the proof names the doubt, and asks for a word on both', () => {
+test('the proof names the doubt, and asks for a confirmation of both nodes', () => {
   const w = noted();
   const { level, rests, raise } = proofOf({
     copy: { cluster: 'home', node: 'pve1', vmid: 101 },

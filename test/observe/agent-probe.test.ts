@@ -1,4 +1,4 @@
-/** Tests the probe of a guest agent, which goes through the API: the nodes' answers, and what they say about the machine. */
+/** Tests the guest agent check, which goes through the API: the nodes' responses, and what they prove about the VM. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '../../lib/util/clock.ts';
@@ -23,7 +23,7 @@ function refused(status: number, raw: string): () => Promise<void> {
   return () => Promise.reject(new RequestError(raw, { failure: 'answer', outcome: 'refused', status, raw }));
 }
 
-test('only a node that says that the agent is silent speaks against the machine', async () => {
+test('the check fails only if the node reports that the agent does not respond', async () => {
   assert.deepEqual(await asked(() => Promise.resolve()), [true, true, false]);
   assert.deepEqual(await asked(refused(500, 'QEMU guest agent is not running')), [false, false, false]);
   assert.deepEqual(await asked(refused(500, 'VM 201 is not running')), [false, false, false]);
@@ -33,7 +33,7 @@ test('only a node that says that the agent is silent speaks against the machine'
     [595, 'No route to host'],
   ] as const)
     assert.deepEqual(await asked(refused(status, raw)), [false, false, true], raw);
-  // The API is silent.
+  // The API does not respond.
   assert.deepEqual(await asked(() => new Promise(() => undefined), 20), [false, false, true]);
   assert.deepEqual(await asked(), [false, false, true]);
 });

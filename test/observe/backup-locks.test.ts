@@ -7,15 +7,15 @@ import { detailOf } from '../decide/parts.ts';
 import { world } from '../decide/world.ts';
 
 const cases: readonly (readonly [string, (bench: ActBench) => unknown, boolean | null])[] = [
-  ['no backup runs on its node, and the lock is there all the same', () => null, true],
+  ['the lock remains although no backup runs on its node', () => null, true],
   [
-    'a backup runs there',
+    'a backup runs on its node',
     ({ pve }) => pve.admin('POST', '/nodes/pve1/vzdump', { vmid: '102', storage: 'nas' }),
     false,
   ],
   ['the backup has ended meanwhile', ({ pve }) => pve.edit(101, { lock: null }), false],
   ['something else has locked it since', ({ pve }) => pve.edit(101, { lock: 'snapshot' }), false],
-  ['its node does not answer any more', ({ pve }) => pve.cut('pve1'), null],
+  ['its node no longer responds', ({ pve }) => pve.cut('pve1'), null],
 ];
 for (const [what, change, cut] of cases)
   test(`a container is locked by a backup: ${what}`, async (t) => {

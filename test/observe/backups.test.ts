@@ -91,7 +91,7 @@ function dump(patch: Partial<TaskListEntry> = {}): TaskListEntry {
   };
 }
 
-test('a node that cannot list it is passed over', async () => {
+test('skips a node that cannot list the storage', async () => {
   const store = new Store();
   store.listed = [snapshot(60)];
   store.broken.set('pve1', 'storage is not online');
@@ -100,7 +100,7 @@ test('a node that cannot list it is passed over', async () => {
   assert.deepEqual(store.asked, ['pve1', 'pve2']);
 });
 
-test('when none can, each says why; those that were not asked say why not', async () => {
+test('gives a reason for each node if none can list the storage', async () => {
   const store = new Store();
   store.broken.set('pve1', 'not online').set('pve2', 'timed out');
   Object.assign(store.view.nodes[2] ?? {}, { apiAnswers: false });
@@ -109,7 +109,7 @@ test('when none can, each says why; those that were not asked say why not', asyn
   assert.equal(problem, 'not online (through pve1); timed out (through pve2); pve3 does not answer');
 });
 
-test('only nodes that answer and on which the storage is set up and active are asked', async () => {
+test('queries only responding nodes on which the storage is configured and active', async () => {
   const store = new Store();
   Object.assign(store.view.nodes[0] ?? {}, { online: false });
   Object.assign(store.view.storages.find((s) => s.node === 'pve2' && s.storage === 'nas') ?? {}, {
@@ -124,7 +124,7 @@ test('only nodes that answer and on which the storage is set up and active are a
   );
 });
 
-test('a damage is known from the notes that any runner has written, and from the state', async () => {
+test('recognizes a damaged backup by notes from any host, and by the state', async () => {
   const store = new Store();
   store.listed = [snapshot(10, { notes: 'ProxWarden: damaged, premature end' }), snapshot(20), snapshot(30)];
   const archive = store.listed[1]?.volid.replace('nas:', '') ?? '';
@@ -135,7 +135,7 @@ test('a damage is known from the notes that any runner has written, and from the
   );
 });
 
-test('the other cluster’s backups on the same datastore do not hide the container’s own', async () => {
+test('another cluster’s backups on the same datastore do not hide the guest’s own', async () => {
   const store = new Store();
   store.listed = Array.from({ length: 60 }, (_, index) => snapshot(60 + index * 60));
   const own = store.listed[34]?.volid;
@@ -148,7 +148,7 @@ test('the other cluster’s backups on the same datastore do not hide the contai
   assert.equal((await store.read({ all: true })).backups.filter((b) => b.archived !== null).length, 60);
 });
 
-test('ten are looked into when one of them is the container’s', async () => {
+test('inspects only ten backups if one of them belongs to the guest', async () => {
   const store = new Store();
   store.listed = Array.from({ length: 12 }, (_, index) => snapshot(60 + index * 60));
   const { backups } = await store.read();
@@ -156,7 +156,7 @@ test('ten are looked into when one of them is the container’s', async () => {
   assert.equal(backups.at(-1)?.problem, 'not looked into: too many newer ones');
 });
 
-test('a snapshot that a running vzdump of its container has begun is not finished', async () => {
+test('a snapshot of a running vzdump of the guest is unfinished', async () => {
   const store = new Store();
   store.listed = [snapshot(9), snapshot(60)];
   store.tasks = [dump()];
@@ -166,7 +166,7 @@ test('a snapshot that a running vzdump of its container has begun is not finishe
   assert.equal(older?.unfinished, null);
 });
 
-test('of a job of several guests, only the one that is locked is being written', async () => {
+test('in a job of several guests, only the locked guest’s backup is unfinished', async () => {
   const store = new Store();
   store.listed = [snapshot(9)];
   store.tasks = [dump({ id: '', startedAt: NOW - 60 * MINUTE })];
@@ -184,14 +184,14 @@ test('a lock that was left behind, or a task of another guest, makes no backup u
   assert.equal((await store.read()).backups[0]?.unfinished, null);
 });
 
-test('a file is listed only when it is whole: a running vzdump says nothing against it', async () => {
+test('a listed file is complete, even while a vzdump runs', async () => {
   const store = new Store();
   store.listed = [backupOf({ minutes: 9, archived: null, volid: 'nas:backup/vzdump-lxc-101-x.tar.zst' })];
   store.tasks = [dump()];
   assert.equal((await store.read()).backups[0]?.unfinished, null);
 });
 
-test('an encrypted one that cannot be read says that this cluster lacks the key', async () => {
+test('reports the missing key for an encrypted backup that cannot be read', async () => {
   const store = new Store();
   store.listed = [snapshot(60, { encrypted: 'aa:bb:cc:dd:ee:ff:00:11' })];
   store.inside = () => null;

@@ -9,7 +9,7 @@ import { World } from '../decide/world.ts';
 
 const BOOTED = 1_766_000_000;
 
-/** pve1 is off, pve2 refuses connections, and its root shell says when it was started. */
+/** pve1 is off, pve2 refuses connections, and its root shell reports its boot time. */
 async function seen(
   bootedAt: number,
   votes = 'nodes',
@@ -45,7 +45,7 @@ async function seen(
   return viewOfLoneBootedNode({ ...view, via: null }, { cluster: home, runtime }, state);
 }
 
-test('a node that has booted alone is asked by root when, and who votes', async () => {
+test('reads the boot time and votes of a node that has booted alone over the root shell', async () => {
   const { bootedAlone: alone, problems } = await seen(BOOTED + 3_600, 'two-node');
   assert.deepEqual(alone, {
     node: 'pve2',
@@ -68,12 +68,12 @@ test('a node that has booted alone is asked by root when, and who votes', async 
   );
 });
 
-test('one that has run since the last quorum has not booted: only its API is away', async () => {
+test('a node that has run since the last quorum has not booted, and only its API is down', async () => {
   const { bootedAlone: alone, problems } = await seen(BOOTED + 2);
   assert.deepEqual([alone, problems], [undefined, []]);
 });
 
-test('it is known by the endpoint at which it answered, too, and root is asked at its own address', async () => {
+test('also identifies a node by its last endpoint, and opens the root shell at its own address', async () => {
   const { bootedAlone: alone } = await seen(BOOTED + 3_600, 'nodes', true);
   assert.deepEqual([alone?.node, alone?.host], ['pve2', '127.0.0.12']);
 });

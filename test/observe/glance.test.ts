@@ -1,4 +1,4 @@
-/** Tests the look between two runs: it is prompt, and only asks the services. */
+/** Tests the quick poll between two runs, which only checks the services. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../lib/lab/virtual-clock.ts';
@@ -25,13 +25,13 @@ async function look(fails: string, require: 'all' | 'any' = 'all') {
   return { well, asked };
 }
 
-test('all is well when each container passes as its checks say', async () => {
+test('the quick poll succeeds if every guest passes its checks', async () => {
   assert.equal((await look('none')).well, true);
   assert.equal((await look('a')).well, false);
   assert.equal((await look('a', 'any')).well, true);
 });
 
-test('a service is asked once and for a second at most, a plugin as always', async () => {
+test('a service gets one attempt of at most a second, and a plugin its usual settings', async () => {
   const { asked } = await look('none');
   assert.deepEqual(
     asked.map(({ timeoutMs, attempts }) => [timeoutMs, attempts]),

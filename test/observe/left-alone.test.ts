@@ -3,10 +3,10 @@ import { test } from 'node:test';
 import { partitionProblems } from '../../lib/observe/two-node-survivor.ts';
 import { World } from '../decide/world.ts';
 
-test('nodes that all answer and each have only themselves: the network between them is to be looked at', () => {
+test('advises checking the network if all nodes respond but each sees only itself', () => {
   const { view } = new World(['pve1', 'pve2']);
   const problems = ['no endpoint of cluster home has quorum'];
-  assert.deepEqual(partitionProblems({ ...view, problems }), problems, 'they hear each other');
+  assert.deepEqual(partitionProblems({ ...view, problems }), problems, 'they reach each other');
   for (const endpoint of view.endpoints) endpoint.online = [endpoint.node ?? ''];
   assert.deepEqual(partitionProblems({ ...view, problems }), [
     "pve1 and pve2 don't hear each other, so none of them has quorum: look at the cable between them",

@@ -13,7 +13,7 @@ async function ping(ip: string | null, how: Parameters<typeof probeOf>[0] = 'ok'
   return { answers: await pingNode({ probe }, ip, undefined), asked };
 }
 
-test('a node is pinged at its own address, and any answer is a sign of life', async () => {
+test('a node is pinged at its own address, and any response is a sign of life', async () => {
   const { answers, asked } = await ping('10.0.0.11');
   assert.equal(answers, true);
   assert.deepEqual(asked, [
@@ -22,7 +22,7 @@ test('a node is pinged at its own address, and any answer is a sign of life', as
   assert.equal((await ping('fd00::11', 'silent')).answers, false);
 });
 
-test('a ping that could not be sent (no ping here, no network) is none', async () => {
+test('a ping that could not be sent (no ping program, no network) is not a sign of life', async () => {
   assert.equal((await ping('10.0.0.11', 'unasked')).answers, null);
 });
 
@@ -39,6 +39,6 @@ for (const ip of [
   '192.0.2.11',
   '2001:db8::1',
 ])
-  test(`nobody is pinged at ${ip ?? 'no address'}`, async () => {
+  test(`sends no ping to ${ip ?? ’a node without an address’}`, async () => {
     assert.deepEqual(await ping(ip), { answers: null, asked: [] });
   });

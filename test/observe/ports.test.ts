@@ -1,4 +1,4 @@
-/** Tests the checks that are proposed for open ports: people accept a proposal without a look, so it has to be a good one. */
+/** Tests the checks that are proposed for open ports. Operators accept proposals unread, so they have to be good. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import pLimit from 'p-limit';
@@ -12,7 +12,7 @@ interface Machine {
   readonly open?: readonly number[];
   /** HTTP status by port; other ports don't speak http. */
   readonly http?: Readonly<Record<number, number>>;
-  /** The names that it answers for. */
+  /** The names that it resolves. */
   readonly dns?: readonly string[];
   readonly pings?: boolean;
 }
@@ -53,7 +53,7 @@ function answer(
   return ok ? [true, 'answered in 3 ms'] : [false, 'any wording', status];
 }
 
-test('http is checked by its status, and what only sounds like it by its port', async () => {
+test('proposes a status check for an http port, and a tcp check if the port does not speak http', async () => {
   const { checks } = await proposed({
     open: [22, 80, 443, 8080, 3306],
     http: { 80: 200, 443: 401, 8080: 502 },
@@ -74,7 +74,7 @@ test('http is checked by its status, and what only sounds like it by its port', 
   assert.deepEqual(silent.checks, [{ check: { tcp: `${HOST}:3000` }, note: 'web' }]);
 });
 
-test('a name server is asked what it can know by itself, before what it has to ask others', async () => {
+test('prefers a local name to an upstream one for a DNS check', async () => {
   const review = 'ask for a name that only this server can know';
   const local = await proposed({ open: [53], dns: ['localhost', '.'] });
   assert.deepEqual(local.checks, [{ check: { dns: { server: HOST, name: 'localhost' } }, review }]);
@@ -86,7 +86,7 @@ test('a name server is asked what it can know by itself, before what it has to a
   ]);
 });
 
-test('ssh alone, a ping alone, and nothing: a check, and a word on how poor it is', async () => {
+test('warns that the check is weak if only ssh, only a ping, or nothing responds', async () => {
   const ssh = await proposed({ open: [22] });
   assert.deepEqual(
     ssh.checks.map((check) => check.check),
@@ -103,7 +103,7 @@ test('ssh alone, a ping alone, and nothing: a check, and a word on how poor it i
   );
 });
 
-test('at most four checks; ports that a person names come first', async () => {
+test('proposes at most four checks, starting with the ports that the operator names', async () => {
   const open = [80, 443, 3000, 8080, 8123, 5432, 9999];
   const { checks, asked } = await proposed({ open, http: { 9999: 204 } }, [9999, 5432]);
   assert.deepEqual(

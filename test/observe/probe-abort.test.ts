@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { eventually, probe, silentPort } from './probe-helpers.ts';
 
-/** How many connections this process is making. This test has a file of its own, so that no other test's are among them. */
+/** How many connections this process is opening. This test has a separate file, so that no other test's are among them. */
 function connecting(): number {
   return process.getActiveResourcesInfo().filter((name) => name === 'ConnectWrap').length;
 }
 
-test('no connection is left under way after an abort', async (t) => {
+test('an abort leaves no pending connection', async (t) => {
   const port = await silentPort(t);
   const before = connecting();
   const http = { kind: 'http', method: 'GET', status: [[200, 299]], insecure: false } as const;

@@ -4,7 +4,7 @@ import { test, type TestContext } from 'node:test';
 import { decode, encode, type Answer, type Packet } from 'dns-packet';
 import { closedPort, outerAddress, probe } from './probe-helpers.ts';
 
-/** A UDP server on loopback; `reply` makes the bytes of an answer, or null for silence. */
+/** A UDP server on loopback; `reply` returns the bytes of a response, or null for none. */
 async function dnsServer(t: TestContext, reply: (query: Packet) => Buffer | null): Promise<number> {
   const socket = createSocket('udp4');
   socket.on('message', (message, from) => {
@@ -29,7 +29,7 @@ function ask(port: number, more: { name?: string; type?: 'A' | 'TXT' | 'SOA'; ti
   return probe({ kind: 'dns', server: '127.0.0.1', port, name, type }, { timeoutMs });
 }
 
-test('a record is ok; the question goes out as it was given', async (t) => {
+test('sends the query as given, and passes on a record', async (t) => {
   const asked: string[] = [];
   const port = await dnsServer(t, (query) => {
     const [question] = query.questions ?? [];
@@ -47,7 +47,7 @@ test('a record is ok; the question goes out as it was given', async (t) => {
   assert.deepEqual(asked, ['A example.org', 'TXT example.org']);
 });
 
-test('every answer is a sign of life, whatever it says', async (t) => {
+test('every response is a sign of life, whatever its code', async (t) => {
   for (const [rcode, reason] of [
     [0, 'no A record for example.org'],
     [1, /^FORMERR/],
@@ -64,7 +64,7 @@ test('every answer is a sign of life, whatever it says', async (t) => {
   }
 });
 
-test('a silent server runs into the deadline', async (t) => {
+test('times out if the server does not respond', async (t) => {
   const port = await dnsServer(t, () => null);
   const start = performance.now();
   const result = await ask(port, { timeoutMs: 200 });
@@ -73,12 +73,12 @@ test('a silent server runs into the deadline', async (t) => {
   assert.ok(performance.now() - start < 800);
 });
 
-test('no server on a living loopback is refused, and no sign of life', async () => {
+test('a refusal on loopback is not a sign of life', async () => {
   const result = await ask(await closedPort());
   assert.deepEqual([result.ok, result.answered, result.reason], [false, false, 'connection refused']);
 });
 
-test('no server on a living machine is refused, which is a sign of life', async (t) => {
+test('a refusal by any other address is a sign of life', async (t) => {
   const server = outerAddress();
   if (server === undefined) return t.skip('this machine has no address but loopback');
   const result = await probe({

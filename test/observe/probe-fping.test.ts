@@ -9,7 +9,7 @@ import { findFping } from '../../lib/observe/probes/fping.ts';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
 import { eventually, lives, probe, script, tempFolder } from './probe-helpers.ts';
 
-/** A search path with these programs before the system's own, and the folder that they are in. */
+/** A search path with these programs before the system's own, and their directory. */
 function programs(t: TestContext, fping: string, ping = 'echo "ping was asked for $7" >&2; exit 2') {
   const { dir } = script(t, 'fping', fping);
   const other = script(t, 'ping', ping);
@@ -23,7 +23,7 @@ function pings(path: string, hosts: readonly string[], timeoutMs = 1500, signal?
   return Promise.all(hosts.map((host) => probe({ kind: 'ping', host }, { path, timeoutMs, signal })));
 }
 
-test('one process for all that begin together, and each address once', async (t) => {
+test('simultaneous pings share one process, with each address once', async (t) => {
   const { dir, path } = programs(
     t,
     `echo "$LC_ALL $*" >>"\${0%/*}/asked"; ${ALL} for a; do echo "$a is alive (12.3 ms)"; done`,
@@ -41,7 +41,7 @@ test('one process for all that begin together, and each address once', async (t)
   ]);
 });
 
-test('no more addresses in a process than can be sent to in a tenth of the timeout', async (t) => {
+test('a process gets no more addresses than it can ping in a tenth of the timeout', async (t) => {
   const { dir, path } = programs(
     t,
     `echo "$*" >>"\${0%/*}/asked"; ${ALL} for a; do echo "$a is alive (1.23 ms)"; done`,
@@ -57,7 +57,7 @@ test('no more addresses in a process than can be sent to in a tenth of the timeo
   assert.ok(results.every((each) => each.ok));
 });
 
-test('what fping says of an address that does not answer', async (t) => {
+test('parses fping’s errors for an address that does not respond', async (t) => {
   const says = [
     'ICMP Host Unreachable from 10.0.0.9 for ICMP Echo sent to 10.0.0.1',
     'ICMP Network Unreachable from 10.0.0.9 for ICMP Echo sent to 10.0.0.2',
@@ -76,7 +76,7 @@ test('what fping says of an address that does not answer', async (t) => {
   const hosts = ['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4', '10.0.0.5', 'fd00::6', '10.0.0.8'];
   const start = performance.now();
   const results = await pings(path, hosts);
-  assert.ok(performance.now() - start < 1400, 'nobody waits for the end of the process');
+  assert.ok(performance.now() - start < 1400, 'the result does not wait for the process to exit');
   assert.deepEqual(
     results.map((each) => [each.ok, each.answered, each.unknown ?? false, each.reason]),
     [
@@ -91,7 +91,7 @@ test('what fping says of an address that does not answer', async (t) => {
   );
 });
 
-test('a silent address delays no other, and the process goes with the last deadline', async (t) => {
+test('an unresponsive address delays no other, and the process ends at the last deadline', async (t) => {
   const { dir, path } = programs(
     t,
     `trap '' TERM; sleep 60 & echo $! >"\${0%/*}/pid"; echo "10.0.0.1 is alive (0.05 ms)"; wait`,
@@ -120,7 +120,7 @@ test('an abort ends the process at once', async (t) => {
   await eventually('fping is gone', () => !lives(Number(readFileSync(file, 'utf8'))));
 });
 
-test('of what fping does not tell, ping is asked', async (t) => {
+test('falls back to ping if fping gives no result', async (t) => {
   const answers = 'echo "64 bytes from $7: icmp_seq=1 ttl=64 time=0.345 ms"';
   for (const fping of [
     'echo "fping: can\'t create socket (must run as root?)" >&2; exit 4',
@@ -141,7 +141,7 @@ test('of what fping does not tell, ping is asked', async (t) => {
   assert.deepEqual([lost?.ok, lost?.unknown, lost?.reason], [false, undefined, 'no answer within 1.5 s']);
 });
 
-test('those for whom there was no turn have asked nobody', async (t) => {
+test('pings that got no slot in time have an unknown result', async (t) => {
   const { path } = programs(t, 'exit 4', 'exec sleep 60');
   const hosts = Array.from({ length: 70 }, (_, n) => `10.0.0.${n}`);
   const results = await pings(path, hosts, 3000);
@@ -159,7 +159,7 @@ test('a runtime has more slots for pings where there is fping', async (t) => {
 
 const real = findFping('/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin');
 test(
-  'the real fping, on loopback addresses',
+  'works with the real fping on loopback addresses',
   { skip: real === undefined ? 'fping is not installed' : false },
   async (t) => {
     const folder = tempFolder(t);
@@ -169,7 +169,7 @@ test(
       key: host,
       spec: { kind: 'ping', host, label: host, timeoutMs: 10_000, attempts: 2 } as const,
     }));
-    // The search path has no other program, so fping answers.
+    // The search path has no other program, so the result comes from fping.
     const runtime = systemRuntime({ PATH: folder });
     const results = await probeAll(jobs, (spec, signal) => runtime.probe(spec, signal), {
       clock: systemClock,

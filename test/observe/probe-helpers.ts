@@ -41,7 +41,7 @@ export function rawServer(t: TestContext, serve: (socket: Socket) => void): Prom
   return listen(t, createServer(serve));
 }
 
-/** A port on which nobody listens (any more). */
+/** A port on which nothing listens any more. */
 export async function closedPort(): Promise<number> {
   const server = createServer();
   const port = await new Promise<number>((resolve) => {
@@ -124,14 +124,14 @@ export async function identity(
   return { key: made.private, cert: made.cert };
 }
 
-/** A folder that is deleted after the test. */
+/** A directory that is deleted after the test. */
 export function tempFolder(t: TestContext): string {
   const dir = mkdtempSync(join(tmpdir(), 'proxwarden-test-'));
   t.after(() => rmSync(dir, { recursive: true, force: true }));
   return dir;
 }
 
-/** An executable sh script called `name` in a new folder; returns the folder and the file. */
+/** An executable sh script called `name` in a new directory; returns the directory and the file. */
 export function script(t: TestContext, name: string, body: string): { dir: string; file: string } {
   const dir = tempFolder(t);
   const file = join(dir, name);
@@ -140,7 +140,7 @@ export function script(t: TestContext, name: string, body: string): { dir: strin
   return { dir, file };
 }
 
-/** A folder with only these programs of the system, for a search path, since an fping may be beside them. */
+/** A directory with only these system programs, for a search path without fping. */
 export function pathWith(t: TestContext, ...programs: readonly string[]): string {
   const dir = tempFolder(t);
   for (const program of programs) symlinkSync(`/usr/bin/${program}`, join(dir, program));
@@ -161,7 +161,7 @@ export function probe(
 
 type DistributiveOmit<T, K extends PropertyKey> = T extends unknown ? Omit<T, K> : never;
 
-/** Whether a process with this id runs. A zombie does not, although in some sandboxes nobody buries it. */
+/** Whether a process with this id runs. A zombie does not, although some sandboxes never reap it. */
 export function lives(pid: number): boolean {
   try {
     return !/\) [ZX] /.test(readFileSync(`/proc/${pid}/stat`, 'utf8'));

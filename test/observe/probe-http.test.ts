@@ -24,7 +24,7 @@ function get(url: string, wanted: Wanted = {}) {
   return probe({ kind: 'http', url, method, status, body, insecure, tls }, { timeoutMs });
 }
 
-test('a certificate that the inventory names is accepted, and no other; without its file nothing is known', async (t) => {
+test('accepts only the certificate that the inventory names, and is inconclusive without its file', async (t) => {
   const [id, other] = [await identity(), await identity()];
   const { port, requests } = await serveTls(t, id);
   const url = `https://127.0.0.1:${port}/`;
@@ -75,7 +75,7 @@ async function endless(t: TestContext, begin: string, again: string): Promise<st
   return `http://127.0.0.1:${port}/`;
 }
 
-test('status and body as wanted', async (t) => {
+test('passes with the expected status and body', async (t) => {
   const seen: string[] = [];
   const base = await serve(t, (request, response) => {
     seen.push(`${request.method ?? ''} ${request.url ?? ''}`);
@@ -88,7 +88,7 @@ test('status and body as wanted', async (t) => {
   assert.deepEqual(seen, ['GET /admin/?a=b%20c', 'HEAD /h']);
 });
 
-test('a wrong status is an answer, and says what was wanted', async (t) => {
+test('a wrong status is a response, and the reason names the expected one', async (t) => {
   const base = await serve(t, (_request, response) => {
     response.statusCode = 502;
     response.end('Pi-hole');
@@ -117,7 +117,7 @@ test('redirects are not followed', async (t) => {
   assert.equal(requests, 2);
 });
 
-test('a body without the text, or with it beyond the first MiB', async (t) => {
+test('fails if the text is missing from the first MiB of the body', async (t) => {
   const base = await serve(t, (request, response) => {
     if (request.url === '/short') return response.end('nothing\u001B[2J here');
     const fill = 'x'.repeat(1024 * 1024);
@@ -136,7 +136,7 @@ test('a body without the text, or with it beyond the first MiB', async (t) => {
 
 test('a text that comes in pieces is found without waiting for the end', async (t) => {
   const base = await serve(t, (_request, response) => {
-    // Each piece is a write of its own, which has to be flushed before the next. The end never comes.
+    // Each piece is a separate write, which has to be flushed before the next. The response never ends.
     const pieces = ['ab', 'P', 'i-', 'ho', 'le!'];
     const next = (): void => {
       const piece = pieces.shift();
@@ -180,7 +180,7 @@ test('an endless fast body stops at the limit, not at the deadline', async (t) =
   assert.equal((await get(url)).ok, true);
 });
 
-test('connections that break', async (t) => {
+test('reports a connection that closes early', async (t) => {
   const closed = await rawServer(t, (socket) => socket.once('data', () => socket.end()));
   const reset = await rawServer(t, (socket) => socket.once('data', () => socket.resetAndDestroy()));
   const early = await rawServer(t, (socket) => socket.end());
@@ -194,7 +194,7 @@ test('connections that break', async (t) => {
   }
 });
 
-test('something that does not speak HTTP', async (t) => {
+test('reports a server that does not speak HTTP', async (t) => {
   const port = await rawServer(t, (socket) => socket.write('SSH-2.0-OpenSSH_9.2\r\n'));
   const result = await get(`http://127.0.0.1:${port}/`);
   assert.deepEqual([result.ok, result.answered, result.reason], [false, true, 'the answer is not HTTP']);
@@ -202,7 +202,7 @@ test('something that does not speak HTTP', async (t) => {
   assert.deepEqual([tls.ok, tls.answered, tls.reason], [false, true, 'the port does not speak TLS']);
 });
 
-test('certificates: what is wrong with them, and no request is made', async (t) => {
+test('certificates: reports the fault, and sends no request', async (t) => {
   const now = Date.now();
   const cases = [
     [{ from: now - 30 * DAY_MS, until: now - 3.5 * DAY_MS }, 'certificate expired 3 days ago'],
@@ -227,7 +227,7 @@ test('certificates: signed by an unknown authority', async (t) => {
   assert.equal(result.reason, 'certificate is signed by an unknown authority');
 });
 
-test('a TLS server that never shakes hands', async (t) => {
+test('times out if the TLS handshake never completes', async (t) => {
   const port = await rawServer(t, () => undefined);
   const result = await get(`https://127.0.0.1:${port}/`, { timeoutMs: 150 });
   assert.deepEqual(

@@ -11,7 +11,7 @@ function plugin(t: TestContext, body: string, timeoutMs = 1500) {
   return probe({ kind: 'exec', path: script(t, 'check', body).file, args: ['-H', '$HOME'] }, { timeoutMs });
 }
 
-test('exec: the exit codes of monitoring plugins', async (t) => {
+test('exec: follows the exit codes of monitoring plugins', async (t) => {
   for (const [code, ok, answered] of [
     [0, true, true],
     [1, true, true],
@@ -26,7 +26,7 @@ test('exec: the exit codes of monitoring plugins', async (t) => {
   }
 });
 
-test('exec: output of strangers is made harmless', async (t) => {
+test('exec: sanitizes untrusted output', async (t) => {
   const result = await plugin(
     t,
     `printf '\\033[31mbad\\033[0m\\007 %s\\n' "$(printf 'x%.0s' $(seq 300))"; exit 2`,
@@ -35,7 +35,7 @@ test('exec: output of strangers is made harmless', async (t) => {
   assert.equal(result.reason.length, 'exit 2: '.length + 120);
 });
 
-test('exec: a secret that it prints is masked, also where its words are cut short', async (t) => {
+test('exec: masks a printed secret, even in truncated output', async (t) => {
   const { file } = script(t, 'check', 'printf %s "$1"; cat "${0%/*}/token"; exit 2');
   const secret = tokenSecret();
   writeFileSync(join(dirname(file), 'token'), secret);
@@ -54,7 +54,7 @@ test('exec: no output, or only on standard error', async (t) => {
   assert.equal((await plugin(t, 'exit 2')).unknown, undefined);
 });
 
-test('exec: a plugin that hangs, dies or does not exist', async (t) => {
+test('exec: a plugin that hangs, is killed or does not exist', async (t) => {
   const { dir, file } = script(t, 'check', 'echo $$ >"${0%/*}/pid"; exec sleep 60');
   const hanging = await probe({ kind: 'exec', path: file, args: [] }, { timeoutMs: 300 });
   assert.deepEqual([hanging.ok, hanging.answered, hanging.reason], [false, false, 'no answer within 300 ms']);
@@ -72,7 +72,7 @@ function ping(t: TestContext, body: string, more: { host?: string; timeoutMs?: n
   return probe({ kind: 'ping', host: more.host ?? '10.0.0.1' }, { path, timeoutMs: more.timeoutMs ?? 1500 });
 }
 
-test('ping: a reply, with its own time', async (t) => {
+test('ping: reports the latency from the reply', async (t) => {
   const iputils = await ping(t, 'echo "64 bytes from 10.0.0.1: icmp_seq=1 ttl=64 time=0.345 ms"');
   assert.deepEqual([iputils.ok, iputils.answered, iputils.latencyMs], [true, true, 0.345]);
   assert.equal(iputils.reason, 'answered in less than 1 ms');
@@ -80,7 +80,7 @@ test('ping: a reply, with its own time', async (t) => {
   assert.deepEqual([busybox.latencyMs, busybox.reason], [12.345, 'answered in 12 ms']);
 });
 
-test('ping: it gets an address and nothing else; a host that is none is looked up first', async (t) => {
+test('ping: gets only an address, so a name is resolved first', async (t) => {
   const show = 'for a; do printf "[%s]" "$a"; done >&2; echo " $LC_ALL" >&2; exit 2';
   const shown = await ping(t, show, { host: 'localhost' });
   assert.match(shown.reason, /^ping failed: \[-n\]\[-c\]\[1\]\[-W\]\[2\]\[--\]\[(127\.0\.0\.1|::1)\] C$/);
@@ -103,7 +103,7 @@ test('ping: no reply', async (t) => {
   }
 });
 
-test('ping: one that hangs is killed at the deadline, with what it started', async (t) => {
+test('ping: a hanging process is killed at the deadline, with its children', async (t) => {
   const { dir } = script(t, 'ping', `trap '' TERM; sleep 60 & echo $! >"\${0%/*}/pid"; wait`);
   const path = `${dir}:${pathWith(t, 'sleep')}`;
   const start = performance.now();

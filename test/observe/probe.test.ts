@@ -25,7 +25,7 @@ test('tcp: a name is looked up', async (t) => {
   assert.equal((await probe({ kind: 'tcp', host: 'localhost', port })).ok, true);
 });
 
-test('tcp: a refusal by loopback is no sign of life', async () => {
+test('tcp: a refusal on loopback is not a sign of life', async () => {
   const port = await closedPort();
   for (const host of ['127.0.0.1', 'localhost']) {
     const result = await probe({ kind: 'tcp', host, port });
@@ -73,7 +73,7 @@ test('the attempts end with the first success; a sign of life in any of them cou
     connections += 1;
     if (connections < 2) socket.resetAndDestroy();
     else if (connections > 2) socket.end('HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n');
-    // The second connection is accepted, and its request is not answered.
+    // The second connection is accepted, and its request gets no response.
     else socket.once('data', () => timeIsUp());
   });
   const url = `http://127.0.0.1:${port}/`;
@@ -133,7 +133,7 @@ test('an outer abort rejects with its reason, during an attempt and between two'
   });
 });
 
-test('a silent address gives no answer and no sign of life', async (t) => {
+test('an unresponsive address times out without a sign of life', async (t) => {
   const port = await silentPort(t);
   const start = performance.now();
   const result = await probe({ kind: 'tcp', host: '127.0.0.1', port }, { timeoutMs: 300 });
@@ -142,7 +142,7 @@ test('a silent address gives no answer and no sign of life', async (t) => {
   assert.ok(performance.now() - start < 900);
 });
 
-test('errors without a sign of life', () => {
+test('network and local errors are not a sign of life', () => {
   for (const [code, reason] of [
     ['EHOSTUNREACH', 'no route to host'],
     ['ENETUNREACH', 'network unreachable'],
@@ -164,7 +164,7 @@ test('of several addresses of a name, a refusal outweighs a timeout', () => {
   assert.equal(connectionFailure(new AggregateError([own]), 'pihole.lan').alive, false);
 });
 
-test('loopback in all its spellings', () => {
+test('recognizes every spelling of loopback', () => {
   for (const host of [
     '127.0.0.1',
     '127.9.9.9',
@@ -187,7 +187,7 @@ test('loopback in all its spellings', () => {
     assert.equal(isLoopback(host), false, host);
 });
 
-test('hosts files', () => {
+test('parses hosts files', () => {
   const text =
     '127.0.0.1\tlocalhost\n10.0.0.53 pihole.lan Pihole # dns\n# 10.0.0.9 old\nfd00::53 pihole\njunk pihole\n';
   assert.deepEqual(findInHostsFile(text, 'pihole'), [
@@ -198,7 +198,7 @@ test('hosts files', () => {
   assert.deepEqual(findInHostsFile(text, 'old'), []);
 });
 
-test('text from outside is made harmless', () => {
+test('sanitizes untrusted text', () => {
   assert.equal(
     plainText('\u001B[31mred\u001B[0m \u001B]0;title\u0007end\r\n\u0000next\u009B'),
     'red end next',
@@ -209,7 +209,7 @@ test('text from outside is made harmless', () => {
   assert.equal(plainText('naïve 😀 日本'), 'naïve 😀 日本');
 });
 
-test('ages', () => {
+test('formats rough time spans', () => {
   assert.equal(roughSpanText(3 * 86_400_000 + 5), '3 days');
   assert.equal(roughSpanText(86_400_000), '1 day');
   assert.equal(roughSpanText(7_200_000), '2 hours');

@@ -17,7 +17,7 @@ function passed(each: ProbeSpec): ProbeResult {
   return { probe: each.label, ok: true, answered: true, latencyMs: 1, reason: 'answered', attempts: 1 };
 }
 
-test('results are by key, in the order in which the probes were given, however they end', async () => {
+test('returns results by key, in the order of the checks, whenever they finish', async () => {
   const ends: (() => void)[] = [];
   const all = probeAll(
     [
@@ -118,7 +118,7 @@ test('hanging probes do not delay the others beyond their own timeout', async (t
   assert.ok(performance.now() - start < 10_000);
 });
 
-test('an abort ends the running ones and does not start the waiting ones', async () => {
+test('an abort ends running checks and does not start waiting ones', async () => {
   const controller = new AbortController();
   let started = 0;
   const all = probeAll(
@@ -138,7 +138,7 @@ test('an abort ends the running ones and does not start the waiting ones', async
   assert.equal(started, 1);
 });
 
-test('sockets that hang give their slots to others; plugins that hang keep theirs', async () => {
+test('hanging sockets release their slots, but hanging plugins keep theirs', async () => {
   const clock = new VirtualClock();
   const begun = clock.now();
   const startedAt = new Map<string, number>();
@@ -149,7 +149,7 @@ test('sockets that hang give their slots to others; plugins that hang keep their
     probes,
     async (each) => {
       startedAt.set(each.label, clock.now() - begun);
-      // The first forty of each never answer.
+      // The first forty of each never respond.
       await clock.sleep(Number(each.label.split(' ')[1]) < 40 ? 5_000 : 1);
       return passed(each);
     },
@@ -161,7 +161,7 @@ test('sockets that hang give their slots to others; plugins that hang keep their
   assert.equal(clock.now() - begun, 20_001);
 });
 
-test('a process that is late itself begins no more than it has slots for', async () => {
+test('an overloaded process starts no more checks than it has slots for', async () => {
   const clock = new VirtualClock();
   let started = 0;
   const late = {

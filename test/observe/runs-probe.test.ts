@@ -1,4 +1,4 @@
-/** Whether a guest runs is its node's word: what speaks against the guest, and what says nothing of it. */
+/** Tests the check of whether a guest runs: which reports of its node fail the check, and which are inconclusive. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '../../lib/util/clock.ts';
@@ -15,7 +15,7 @@ async function asked(stateOf?: () => Promise<string>, timeoutMs = 10_000): Promi
   return `${ok ? 'runs' : unknown === true ? 'unknown' : 'does not run'}: ${reason}`;
 }
 
-test('what only has a QEMU, and no system that works, does not run', async () => {
+test('a VM whose QEMU exists without a working system does not count as running', async () => {
   for (const [state, said] of [
     ['running', 'runs: it runs'],
     ['suspended', 'runs: it runs'],
@@ -29,7 +29,7 @@ test('what only has a QEMU, and no system that works, does not run', async () =>
     assert.equal(await asked(() => Promise.resolve(state)), said);
 });
 
-test('a node that gives no answer, or refuses one, says nothing of its guests', async () => {
+test('the result is unknown if the node does not respond or refuses the request', async () => {
   const refusal = { failure: 'answer', outcome: 'refused', status: 595, raw: 'No route to host' } as const;
   assert.match(
     await asked(() => Promise.reject(new RequestError('no route', refusal))),

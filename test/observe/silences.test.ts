@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { VirtualClock } from '../../lib/lab/virtual-clock.ts';
 import { createTimeoutCache } from '../../lib/observe/timeout-cache.ts';
 
-/** An API that answers within 5 ms, or is silent for three seconds. */
+/** An API that responds within 5 ms, or times out after three seconds. */
 function open() {
   const clock = new VirtualClock();
   const silences = createTimeoutCache(clock, undefined);
@@ -23,7 +23,7 @@ function open() {
   return { clock, silences, node, hear };
 }
 
-test('what is silent gets its full time once; while it is asked all along only a moment is waited for', async () => {
+test('an unresponsive node gets its full timeout once, and only a brief wait while it is queried continuously', async () => {
   const { clock, silences, node, hear } = open();
   assert.deepEqual(await hear(), { answer: false, tookMs: 3_000, ageMs: 3_000 });
   let over = (): void => undefined;
@@ -41,32 +41,32 @@ test('what is silent gets its full time once; while it is asked all along only a
   await clock.run(work);
   const { asked } = node;
   await clock.advance(60_000);
-  assert.equal(node.asked, asked, 'nobody needs it any more, and it is asked all the same');
+  assert.equal(node.asked, asked, 'the node is no longer queried once no result is needed');
 });
 
-test('a silence of some seconds ago counts for nothing', async () => {
+test('a timeout from some seconds ago is not reused', async () => {
   const { clock, hear } = open();
   await hear();
   await clock.advance(3_600);
   assert.deepEqual(await hear(), { answer: false, tookMs: 3_000, ageMs: 3_000 });
 });
 
-test('a node that comes back is heard by the next look, and by one that only waits for a moment', async () => {
+test('the next poll notices a recovered node, even if it waits only briefly', async () => {
   const { clock, node, hear } = open();
   await hear();
   node.dead = false;
   await clock.advance(10);
   assert.deepEqual(await hear(), { answer: true, tookMs: 5, ageMs: 0 });
   node.dead = true;
-  assert.equal((await hear()).tookMs, 3_000, 'it has answered since: its silence is a new one');
+  assert.equal((await hear()).tookMs, 3_000, 'the node has responded since, so this is a new timeout');
 });
 
-test('a look that only informs takes for silent what was so in the last run, unless it answers at once', async () => {
+test('an informational poll assumes that a node is still unresponsive unless it responds at once', async () => {
   const { node, clock, hear } = open();
   const still = await hear(false);
   assert.equal(still.answer, false);
   assert.ok(still.tookMs <= 250, `${still.tookMs} ms`);
-  // The next look, which an action depends on, waits for the rest of the same question.
+  // The next poll, which an action depends on, waits for the rest of the same request.
   const full = await hear();
   assert.deepEqual([full.answer, full.tookMs + still.tookMs], [false, 3_000]);
   await clock.advance(60_000);
@@ -74,7 +74,7 @@ test('a look that only informs takes for silent what was so in the last run, unl
   assert.deepEqual(await hear(false), { answer: true, tookMs: 5, ageMs: 0 });
 });
 
-test('an answer to a question of before is not taken for one of now', async () => {
+test('the response to an earlier request is not taken for a current one', async () => {
   const { clock, silences, hear } = open();
   const answers = [true, false];
   const ask = async (): Promise<boolean> => {
@@ -84,13 +84,13 @@ test('an answer to a question of before is not taken for one of now', async () =
   };
   const first = silences.apis.ask('home/pve2', ask);
   await clock.advance(500);
-  // The node has been stopped since, so its state at the first question says nothing.
+  // The node has been stopped since, so its state at the first request proves nothing.
   const second = await clock.run(silences.apis.ask('home/pve2', ask));
   assert.deepEqual([await first, second], [true, false]);
   assert.equal((await hear()).answer, false);
 });
 
-test('a sign of life is not missed, however long the answer takes', async () => {
+test('a sign of life is not missed, however slow the response', async () => {
   const { clock, silences } = open();
   const ask = async (signal: AbortSignal, alive: () => void): Promise<boolean> => {
     const { dead } = door;
@@ -104,7 +104,7 @@ test('a sign of life is not missed, however long the answer takes', async () => 
   assert.equal(await clock.run(silences.apis.ask('home/pve1', ask)), true);
 });
 
-test('when the session ends nothing is asked any more', async () => {
+test('no more requests are sent after the session ends', async () => {
   const { clock, silences, node } = open();
   const ask = (signal: AbortSignal): Promise<boolean> => clock.sleep(3_000, signal).then(() => false);
   const asked = silences.apis.ask('home/pve1', ask);

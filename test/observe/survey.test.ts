@@ -5,7 +5,7 @@ import { surveyCluster, type SurveyDeps } from '../../lib/features/setup/observe
 import { ActBench } from '../act/bench.ts';
 import { detailOf, guestOf, probeOf } from '../decide/parts.ts';
 
-test('what is a container itself is no canary', async (t) => {
+test('does not propose a guest as a canary', async (t) => {
   const bench = new ActBench(t);
   const { api } = bench;
   const deps: SurveyDeps = {

@@ -1,4 +1,4 @@
-/** Tests a UPS over a real socket, with answers by NUT's protocol. */
+/** Tests a UPS over a real socket, with responses in NUT's protocol. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { ProbeResult } from '../../lib/model/cluster/observation.ts';
@@ -29,7 +29,7 @@ const SAID: readonly (readonly [string | null, boolean, boolean | undefined, Reg
     /^on mains, testing its battery \(OB CAL DISCHRG\)$/,
   ],
   ['VAR home ups.status "CAL OB LB FSD"\n', true, true, /^on battery/],
-  // The server lives, but has lost its UPS.
+  // The server runs, but has lost its UPS.
   ['ERR DATA-STALE\n', true, undefined, /^not heard by its NUT server \(ERR DATA-STALE\)$/],
   [
     'ERR DRIVER-NOT-CONNECTED\n',
@@ -42,7 +42,7 @@ const SAID: readonly (readonly [string | null, boolean, boolean | undefined, Reg
   [null, false, undefined, /has hung up/],
 ];
 for (const [answer, ok, onBattery, reason] of SAID)
-  test(`it says ${(answer ?? 'nothing').slice(0, 40).trim()}`, async (t) => {
+  test(`parses the response ${(answer ?? ’nothing’).slice(0, 40).trim()}`, async (t) => {
     const { result, asked } = await ask(t, answer);
     assert.deepEqual([result.ok, result.answered, result.onBattery], [ok, true, onBattery]);
     assert.match(result.reason, reason);

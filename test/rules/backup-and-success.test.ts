@@ -1,4 +1,4 @@
-/** The rules that never break (lib/README.md, “The rules that never break”), 7 and 8: each test fails when its rule is broken. */
+/** Tests rules 7 and 8 (docs/how-it-works.md, “Invariants”). Each test fails when its rule is broken. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { beginOperation, executeOperation } from '../../lib/act/failover/execute.ts';
@@ -10,7 +10,7 @@ import { dueWorld, world, type World } from '../decide/world.ts';
 
 const PLANNED = { mode: 'planned' } as const;
 
-test('rule 7, the right backup: with the source alive, exactly the one that was made after its stop', async (t) => {
+test('rule 7, the right backup: an online source is restored from the backup made after its stop', async (t) => {
   const backups = [3600, 60].map((ageSeconds) => ({ vmid: 101, storage: 'nas', ageSeconds }));
   const bench = new ActBench(t, {}, undefined, { backups });
   await bench.look();
@@ -20,7 +20,7 @@ test('rule 7, the right backup: with the source alive, exactly the one that was 
   assert.ok(made !== undefined && made.at > NOW);
 });
 
-test('rule 7, the right backup: when that one fails the original is started again, and no older one is taken', async (t) => {
+test('rule 7, the right backup: if the fresh backup fails, the original is restarted and no older backup is used', async (t) => {
   const bench = new ActBench(t);
   bench.pve.onWrite = (call) => void (call.startsWith('vzdump') && bench.pve.fill('nas'));
   await bench.look();
@@ -30,7 +30,7 @@ test('rule 7, the right backup: when that one fails the original is started agai
   assert.ok(!bench.pve.writes.some((w) => w.startsWith('vzrestore')));
 });
 
-test('rule 7, the right backup: an older one of a living source is a person’s decision, and the command for it is named', async (t) => {
+test('rule 7, the right backup: an older backup of an online source needs an operator, who is given the command', async (t) => {
   const bench = new ActBench(t, { failover: { restart: 0 } });
   bench.pve.onWrite = (call) => void (call.startsWith('vzdump') && bench.pve.fill('nas'));
   await bench.look();
@@ -50,11 +50,14 @@ test('rule 7, the right backup: a service that hangs is restarted in place once 
 });
 
 const unsound: readonly (readonly [string, (w: World) => unknown])[] = [
-  ['of another container, whatever its vmid', archive({ macs: ['AA'] })],
-  ['of another incarnation', archive({ lineage: lineOf() })],
+  ['of another guest, whatever its vmid', archive({ macs: ['AA'] })],
+  ['of another copy', archive({ lineage: lineOf() })],
   ['in the future', (w) => (w.observation.backups = [backupOf({ minutes: -10 })])],
-  ['failed its verification', (w) => (w.observation.backups = [backupOf({ verification: 'failed' })])],
-  ['its config can’t be read', (w) => (w.observation.backups = [backupOf({ archived: null })])],
+  [
+    'one that failed its verification',
+    (w) => (w.observation.backups = [backupOf({ verification: 'failed' })]),
+  ],
+  ['one whose config cannot be read', (w) => (w.observation.backups = [backupOf({ archived: null })])],
   ['older than the RPO allows', (w) => (w.observation.backups = [backupOf({ minutes: 1500 })])],
   [
     'made before this copy was the current one',
@@ -77,14 +80,14 @@ for (const [what, change] of unsound)
     assert.equal(gates.find((g) => g.gate === 'backup')?.ok, false);
   });
 
-test('rule 7, the right backup: the minutes that would be lost are said, with one command to accept them', () => {
+test('rule 7, the right backup: the data loss is stated, with one command to accept it', () => {
   const w = dueWorld().but((x) => (x.observation.backups = [backupOf({ minutes: 1500 })]));
   const gate = w.decides().gates.find((g) => g.gate === 'backup');
   assert.match(gate?.evidence ?? '', /1 d 1 h old/);
   assert.match(gate?.flip ?? '', /`proxwarden failover dns --backup \S+ --accept-data-loss 25h`/);
 });
 
-test('rule 8, success is the service answering: a copy that runs and does not answer is no success', async (t) => {
+test('rule 8, success means passing checks: a copy that runs but does not respond is a failure', async (t) => {
   const bench = new ActBench(t, { failover: { maxAttempts: 1 } });
   bench.pve.onWrite = (call) => void (call.startsWith('vzstart') && bench.pve.breakService('dns'));
   await bench.look();
@@ -93,10 +96,10 @@ test('rule 8, success is the service answering: a copy that runs and does not an
   assert.notEqual(bench.context.state.read().containers['dns']?.error, null);
 });
 
-test('rule 8, success is the service answering: PVE has to say that the copy runs, too', async (t) => {
+test('rule 8, success means passing checks: PVE must also report the copy running', async (t) => {
   const bench = new ActBench(t, { failover: { maxAttempts: 1 } });
   await bench.look();
-  // The copy stops at once, and something else answers at its address.
+  // The copy stops at once, and something else responds at its address.
   bench.pve.onChange(() => {
     if (!bench.pve.copies().includes('pve2/1000101')) return;
     bench.context.runtime.probe = () => Promise.resolve({ ...okProbe });
@@ -107,7 +110,7 @@ test('rule 8, success is the service answering: PVE has to say that the copy run
 });
 const okProbe = { probe: 'tcp', ok: true, answered: true, latencyMs: 1, reason: 'answered', attempts: 1 };
 
-test('rule 8, success is the service answering: once it does, nothing is undone', async (t) => {
+test('rule 8, success means passing checks: nothing is rolled back once they pass', async (t) => {
   for (const call of ['config pve2/1000101 onboot', 'vzdump pve2/1000101']) {
     const bench = new ActBench(t);
     await bench.look();
@@ -119,7 +122,7 @@ test('rule 8, success is the service answering: once it does, nothing is undone'
   }
 });
 
-/** A planned move of dns that is interrupted when it asks for `write`; returns everything that is needed to go on with it. */
+/** A planned move of dns that is interrupted when it requests `write`; returns what is needed to resume it. */
 async function interruptedAt(t: TestContext, write: string) {
   const bench = new ActBench(t, {
     hooks: { after: [{ path: '/etc/hooks/dns.sh', args: [], timeoutMs: 30_000 }] },
@@ -141,7 +144,7 @@ async function interruptedAt(t: TestContext, write: string) {
   return { bench, goOn: () => bench.run(executeOperation(bench.context, bench.journal(op.id))) };
 }
 
-test('rule 8, success is the service answering: however late an operation that has come so far is gone on with', async (t) => {
+test('rule 8, success means passing checks: a verified operation succeeds however late it is resumed', async (t) => {
   const { bench, goOn } = await interruptedAt(t, 'vzdump pve2/1000101');
   await bench.clock.advance(50 * 60 * MINUTE);
   const outcome = await goOn();
@@ -152,7 +155,7 @@ test('rule 8, success is the service answering: however late an operation that h
   assert.equal(bench.pve.writes.filter((write) => write.startsWith('vzstart ')).length, 1);
 });
 
-test('rule 8, success is the service answering: what another runner has taken over from since is left alone', async (t) => {
+test('rule 8, success means passing checks: a copy that another host has superseded since is left alone', async (t) => {
   const { bench, goOn } = await interruptedAt(t, 'config pve2/1000101 onboot');
   await bench.clock.advance(3 * 60 * MINUTE);
   bench.pve.edit(1_000_101, { tags: 'proxwarden;proxwarden-retired' });

@@ -1,4 +1,4 @@
-/** The rules that never break (lib/README.md, “The rules that never break”), 3 to 5: each test fails when its rule is broken. */
+/** Tests rules 3 to 5 (docs/how-it-works.md, “Invariants”). Each test fails when its rule is broken. */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -31,16 +31,16 @@ async function threeRuns(
 
 const troubles: readonly (readonly [string, (w: World) => unknown])[] = [
   [
-    'most canaries are silent',
+    'most canaries do not respond',
     (w) => w.observation.canaries.splice(0, 2, probeOf('silent'), probeOf('silent')),
   ],
   [
-    'most containers on living nodes fall silent together',
+    'most guests on online nodes stop responding together',
     (w) => w.has({ name: 'web', vmid: 102 }, 'pve2').answers('web', 'silent').answers('dns', 'silent'),
   ],
 ];
 for (const [what, change] of troubles)
-  test(`rule 3, not from one observer’s trouble: ${what}`, async (t) => {
+  test(`rule 3, an observer fault is not an outage: ${what}`, async (t) => {
     const { bench, w } = await threeRuns(t, change);
     assert.equal(w.state.containers['dns']?.failures, 0);
     assert.equal(w.decides().kind, 'wait');
@@ -51,10 +51,10 @@ for (const [what, change] of troubles)
       await bench.clock.advance(MINUTE);
       await bench.run(applyObservation(bench.context, w.observation, { count: true }));
     }
-    assert.equal(warnings(), 1, 'ten minutes of it are told, once');
+    assert.equal(warnings(), 1, 'one warning is sent after ten minutes');
   });
 
-test('rule 3, not from one observer’s trouble: without it the same failures count', async (t) => {
+test('rule 3, an observer fault is not an outage: the same failures count without the fault', async (t) => {
   const { w } = await threeRuns(t, () => undefined);
   assert.equal(w.state.containers['dns']?.failures, 3);
 });
@@ -68,7 +68,7 @@ function besidePve1(t: TestContext): ActBench {
   return new ActBench(t, { nodes: [{ cluster: 'home', node: 'pve3' }] }, undefined, { containers });
 }
 
-test('rule 4, no quorum, no act: writes go only through an endpoint whose own view is quorate', async (t) => {
+test('rule 4, no change without quorum: writes go only through an endpoint whose own view is quorate', async (t) => {
   const bench = besidePve1(t);
   bench.pve.link('pve1', false);
   await bench.clock.advance(MINUTE);
@@ -78,7 +78,7 @@ test('rule 4, no quorum, no act: writes go only through an endpoint whose own vi
   assert.deepEqual([bench.pve.astray, bench.pve.copies()], [[], ['pve3/1000101']]);
 });
 
-test('rule 4, no quorum, no act: when no view is quorate nothing is written', async (t) => {
+test('rule 4, no change without quorum: nothing is written if no view is quorate', async (t) => {
   const bench = new ActBench(t);
   await bench.look();
   const decision = await bench.decide(PLANNED);
@@ -93,7 +93,7 @@ test('rule 4, no quorum, no act: when no view is quorate nothing is written', as
   assert.deepEqual([bench.pve.writes, bench.pve.astray], [[], []]);
 });
 
-test('rule 4, no quorum, no act: an endpoint that loses quorum in the middle is not written through any more', async (t) => {
+test('rule 4, no change without quorum: an endpoint that loses quorum during an operation gets no more writes', async (t) => {
   const bench = besidePve1(t);
   await bench.look();
   const through = new Set<string>();
@@ -106,7 +106,7 @@ test('rule 4, no quorum, no act: an endpoint that loses quorum in the middle is 
   assert.deepEqual([bench.pve.astray, [...through]], [[], ['pve1', 'pve2']]);
 });
 
-test('rule 4, no quorum, no act: quorum lost in the middle stops the next write', async (t) => {
+test('rule 4, no change without quorum: losing quorum during an operation stops the next write', async (t) => {
   const containers = SPEC.containers.map((guest) => ({ ...guest, ...SLOW_TO_STOP }));
   const bench = new ActBench(t, {}, undefined, { containers });
   await bench.look();
@@ -117,7 +117,7 @@ test('rule 4, no quorum, no act: quorum lost in the middle stops the next write'
   assert.deepEqual([bench.pve.writes, bench.pve.astray], [['vzshutdown pve1/101'], []]);
 });
 
-test('rule 5, limited blast: at most N failovers in a run and in an hour, unless their node is proven off', () => {
+test('rule 5, limited damage: at most N failovers in a run and in an hour, unless their node is proven off', () => {
   const w = dueWorld();
   const failover = { proof: 'offline-accepted' } as const;
   for (let index = 0; index < 8; index += 1) {
@@ -137,7 +137,7 @@ test('rule 5, limited blast: at most N failovers in a run and in an hour, unless
   assert.equal(failovers(), 9);
 });
 
-test('rule 5, limited blast: runs that decide at the same time share the hour', async (t) => {
+test('rule 5, limited damage: concurrent runs share the hourly limit', async (t) => {
   const hook = { path: '/hooks/notify', args: [], timeoutMs: 1000 };
   const bench = new ActBench(
     t,
@@ -148,7 +148,7 @@ test('rule 5, limited blast: runs that decide at the same time share the hour', 
   bench.pve.kill('pve1');
   await bench.fail();
   const { state, runtime } = bench.context;
-  // Another run has begun a failover between the last look at the limits and the restore.
+  // Another run has started a failover between the last check of the limits and the restore.
   runtime.exec = async () => {
     await state.update((s) => void s.failovers.push(bench.clock.now()));
     return { exitCode: 0, stdout: '', stderr: '' };
@@ -159,7 +159,7 @@ test('rule 5, limited blast: runs that decide at the same time share the hour', 
 });
 
 for (const confirmed of [true, false])
-  test(`rule 5, limited blast: where the cluster’s word would do, containers count as one ${confirmed ? 'once' : 'only when'} their node is proven off`, async (t) => {
+  test(`rule 5, limited damage: where the proof unreachable would do, guests count as one ${confirmed ? ’once’ : ’only when’} their node is proven off`, async (t) => {
     const bench = new ActBench(t, { failover: { proof: 'offline-accepted' } }, (w) => {
       w.fences['pve1'] = [{ driver: 'manual', validMs: 3_600_000 }];
       Object.assign(w.limits, { failoversPerHour: 1 });
@@ -183,7 +183,7 @@ for (const confirmed of [true, false])
     assert.equal(status === 'done', confirmed, text);
   });
 
-test('rule 5, limited blast: killed right after it was counted, a failover is not counted twice, nor held up by itself', async (t) => {
+test('rule 5, limited damage: a failover that is killed right after it was counted is not counted twice or blocked by itself', async (t) => {
   const bench = new ActBench(t, { failover: { proof: 'offline-accepted', maxPerDay: 1 } }, (w) =>
     Object.assign(w.limits, { failoversPerHour: 1 }),
   );
@@ -208,7 +208,7 @@ test('rule 5, limited blast: killed right after it was counted, a failover is no
   assert.deepEqual([failovers.length, containers['dns']?.autoFailovers.length], [1, 1]);
 });
 
-test('rule 5, limited blast: with more than half of the nodes down nothing is automatic', () => {
+test('rule 5, limited damage: with more than half of the nodes down nothing is automatic', () => {
   assert.equal(dueWorld().decides().kind, 'failover');
   assert.equal(dueWorld().dies('pve3').decides().kind, 'blocked');
 });
@@ -216,7 +216,7 @@ test('rule 5, limited blast: with more than half of the nodes down nothing is au
 const living: readonly (readonly [string, (bench: ActBench) => unknown])[] = [
   ['a quorate view lists it as online', () => undefined],
   [
-    'a guest on it answers',
+    'a guest on it responds',
     (b) => {
       b.pve.cut('pve1');
       Object.assign(b.context, {
@@ -225,7 +225,7 @@ const living: readonly (readonly [string, (bench: ActBench) => unknown])[] = [
     },
   ],
   [
-    'its API answers',
+    'its API responds',
     (b) => {
       b.pve.cut('pve1');
       const api = b.context.apis.get('home');
@@ -235,7 +235,7 @@ const living: readonly (readonly [string, (bench: ActBench) => unknown])[] = [
   ],
 ];
 for (const [what, change] of living)
-  test(`rule 5, limited blast: a node is not powered off while ${what}`, async (t) => {
+  test(`rule 5, limited damage: a node is not powered off while ${what}`, async (t) => {
     const bench = new ActBench(t, {}, (w) => (w.fences['pve1'] = [PLUG_CONFIG]));
     const plug = new Plug(bench);
     await bench.look();
@@ -246,7 +246,7 @@ for (const [what, change] of living)
     assert.deepEqual(plug.orders, []);
   });
 
-test('rule 5, limited blast: a silent node that a quorate view calls online is not powered off', () => {
+test('rule 5, limited damage: an unresponsive node that a quorate view reports online is not powered off', () => {
   const w = world().dies('pve1').plug('pve1');
   assert.equal(whyNotFence(w, w.view, 'pve1'), null);
   w.node('pve1').online = true;
@@ -254,10 +254,10 @@ test('rule 5, limited blast: a silent node that a quorate view calls online is n
 });
 
 for (const [what, isDead] of [
-  ['stops every start that rests on it', true],
-  ['stops no start that rests on a living node’s own word', false],
+  ['blocks every start that relies on the fence', true],
+  ['does not block a start that relies on an online node’s own report', false],
 ] as const)
-  test(`rule 5, limited blast: another node vanishing within a minute of a fence ${what}`, async (t) => {
+  test(`rule 5, limited damage: another node vanishing within a minute of a fence ${what}`, async (t) => {
     const more = [4, 5].map((n) => ({ name: `pve${n}`, ip: `10.0.0.1${n}` }));
     const bench = stoppedOriginal(t, {}, (w) => (w.fences['pve1'] = [PLUG_CONFIG]), {
       nodes: [...SPEC.nodes, ...more],
@@ -292,7 +292,7 @@ function sourcesWith(word: string): string[] {
 
 // The drivers of automatic code can't switch on (test/act/fence-plugs.test.ts). A scenario fails when a plug is switched on by
 // anything but these commands (test/scenarios/harness/rules.ts). And only these commands can reach the other functions.
-test('rule 5, limited blast: only `fence on NODE` and `rehearse NODE`, typed by a person, ever power a node on', () => {
+test('rule 5, limited damage: only the operator commands `fence on NODE` and `rehearse NODE` power a node on', () => {
   const rehearsal = 'lib/features/rehearsal/act/steps.ts';
   const command = 'lib/features/rehearsal/cli/rehearse.ts';
   assert.deepEqual(
@@ -321,5 +321,5 @@ test('rule 5, limited blast: only `fence on NODE` and `rehearse NODE`, typed by 
   assert.deepEqual(sourcesWith('act/rehearse.ts'), [command]);
   assert.deepEqual(sourcesWith('cli/rehearse.ts'), ['scripts/rehearse.ts']);
   const told = 'lib/features/rehearsal/tell/rehearsal.ts';
-  assert.deepEqual(sourcesWith('/act/steps.ts'), [command, told], 'and no run by itself');
+  assert.deepEqual(sourcesWith('/act/steps.ts'), [command, told], 'no automatic run uses it');
 });

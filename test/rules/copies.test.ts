@@ -1,4 +1,4 @@
-/** The rules that never break (lib/README.md, “The rules that never break”), 1 and 2: each test fails when its rule is broken. */
+/** Tests rules 1 and 2 (docs/how-it-works.md, “Invariants”). Each test fails when its rule is broken. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { removePartialVm } from '../../lib/act/copy/remove.ts';
@@ -13,7 +13,7 @@ import { BACKUP, refusal } from '../act/cluster.ts';
 import { lineOf, MINUTE, probeOf } from '../decide/parts.ts';
 import { COPY, PLANNED, actionOf, restored, step, start, destroy, stoppedOriginal } from './stage.ts';
 
-test('rule 1, never two: with every proof at hand the copy is started', async (t) => {
+test('rule 1, no split-brain: the copy is started when every proof is present', async (t) => {
   const bench = stoppedOriginal(t);
   await step(bench, await restored(bench), start);
   assert.deepEqual(bench.pve.copies(), ['pve2/1000101']);
@@ -22,8 +22,8 @@ test('rule 1, never two: with every proof at hand the copy is started', async (t
 const forbidden: readonly (readonly [string, (bench: ActBench) => unknown])[] = [
   ['the original runs', (b) => b.run(b.pve.startByHand(101))],
   ['the original has onboot=1', (b) => b.pve.edit(101, { onboot: '1' })],
-  ['the original’s node is dead, and nothing proves it', (b) => b.pve.kill('pve1')],
-  ['something else answers at its address', (b) => b.network.forced.set('10.0.0.53:53', 'refused')],
+  ['the original’s node has failed without a proof', (b) => b.pve.kill('pve1')],
+  ['something else responds at its address', (b) => b.network.forced.set('10.0.0.53:53', 'refused')],
   [
     'a failed attempt of an earlier operation still runs',
     async (b) => {
@@ -40,7 +40,7 @@ const forbidden: readonly (readonly [string, (bench: ActBench) => unknown])[] = 
     },
   ],
   [
-    'which interfaces its node has can’t be read',
+    'the interfaces of its node cannot be read',
     (b) => {
       const api = b.context.apis.get('home');
       assert.ok(api !== undefined);
@@ -49,7 +49,7 @@ const forbidden: readonly (readonly [string, (bench: ActBench) => unknown])[] = 
   ],
 ];
 for (const [what, change] of forbidden)
-  test(`rule 1, never two: not started when ${what}`, async (t) => {
+  test(`rule 1, no split-brain: not started when ${what}`, async (t) => {
     const bench = stoppedOriginal(t);
     const context = await restored(bench);
     await change(bench);
@@ -58,7 +58,7 @@ for (const [what, change] of forbidden)
     assert.deepEqual(bench.pve.violations, []);
   });
 
-test('rule 1, never two: a dead original that would start by itself later forbids it, the guard read back allows it', async (t) => {
+test('rule 1, no split-brain: an original on a failed node blocks the start until its autostart block is read back', async (t) => {
   for (const guarded of [false, true]) {
     const bench = stoppedOriginal(t, { failover: { proof: 'offline-accepted' } });
     const context = await restored(bench);
@@ -79,10 +79,10 @@ test('rule 1, never two: a dead original that would start by itself later forbid
   }
 });
 
-test('rule 1, never two: reads that have grown old before the call are read again', async (t) => {
+test('rule 1, no split-brain: reads that are stale before the call are repeated', async (t) => {
   const bench = stoppedOriginal(t);
   const context = await restored(bench);
-  // The runner is suspended after its reads. Meanwhile somebody starts the original.
+  // The process is suspended after its reads. Meanwhile an operator starts the original.
   let slept = false;
   bench.pve.onWrite = (call) => {
     if (!call.startsWith('config') || slept) return undefined;
@@ -96,12 +96,12 @@ test('rule 1, never two: reads that have grown old before the call are read agai
   assert.ok(!bench.pve.writes.some((w) => w.startsWith('vzstart')));
 });
 
-test('rule 1, never two: another runner has the operation by the time of the call', async (t) => {
+test('rule 1, no split-brain: not started if another host has taken over the operation before the call', async (t) => {
   const bench = stoppedOriginal(t);
   const context = await restored(bench);
   const { api } = bench;
   const plain = { ...api };
-  // The runner is suspended after its reads. While it looks again, another one takes it for dead and goes on with the
+  // The process is suspended after its reads. While it reads again, another host considers it dead and resumes the
   // operation.
   let slept = false;
   bench.pve.onWrite = (call) => {
@@ -121,7 +121,7 @@ test('rule 1, never two: another runner has the operation by the time of the cal
   assert.ok(!bench.pve.writes.some((w) => w.startsWith('vzstart')));
 });
 
-test('rule 1, never two: a disk that hangs right before the call makes the proof too old for it', async (t) => {
+test('rule 1, no split-brain: not started if a hanging disk makes the proof stale right before the call', async (t) => {
   const bench = stoppedOriginal(t);
   const context = await restored(bench);
   const operations = {
@@ -135,7 +135,7 @@ test('rule 1, never two: a disk that hangs right before the call makes the proof
   assert.ok(!bench.pve.writes.some((w) => w.startsWith('vzstart')));
 });
 
-test('rule 1, never two: a node that is called dead, and on which another container answers', async (t) => {
+test('rule 1, no split-brain: not started if another guest responds on the node that is reported offline', async (t) => {
   const label = 'tcp 10.0.0.102:5432';
   const db = { vmid: 102, node: 'pve1', hostname: 'db', running: true, ip: '10.0.0.102/24' };
   const bench = new ActBench(
@@ -164,7 +164,7 @@ test('rule 1, never two: a node that is called dead, and on which another contai
   await step(bench, context, start);
 });
 
-test('rule 1, never two: a restore leaves a stopped copy with onboot=0, or it is a failure', async (t) => {
+test('rule 1, no split-brain: a restore fails unless it leaves a stopped copy with onboot=0', async (t) => {
   const bench = stoppedOriginal(t);
   const context = bench.operation({ volid: BACKUP });
   const restore: Step['run'] = (c, record) => restoreCopy(c, record, COPY, actionOf());
@@ -175,7 +175,7 @@ test('rule 1, never two: a restore leaves a stopped copy with onboot=0, or it is
   await assert.rejects(step(bench, context, restore), /onboot=1 after its restore/);
 });
 
-test('rule 1, never two: an operation older than two hours is not gone on with', async (t) => {
+test('rule 1, no split-brain: an operation older than two hours is not resumed', async (t) => {
   const bench = new ActBench(t);
   const { op } = bench.operation();
   op.action = actionOf();
@@ -186,7 +186,7 @@ test('rule 1, never two: an operation older than two hours is not gone on with',
   assert.deepEqual(bench.pve.writes, []);
 });
 
-test('rule 2, never less than one copy: a failover that fails at any write leaves the original, running', async (t) => {
+test('rule 2, no deletion of unique data: a failover that fails at any write leaves the original running', async (t) => {
   for (let fault = 0, count = 1; count > fault; fault += 1) {
     const bench = new ActBench(t);
     await bench.look();
@@ -211,11 +211,11 @@ const theirs: readonly (readonly [string, Partial<Lineage> | null])[] = [
   ['of another cluster', { cluster: 'office' }],
   ['of another node', { node: 'pve3' }],
   ['of another vmid', { vmid: 555 }],
-  ['asked to start already', { phase: 'live' }],
+  ['whose start was already requested', { phase: 'live' }],
   ['without a lineage line', null],
 ];
 for (const [what, line] of theirs)
-  test(`rule 2, never less than one copy: not destroyed: ${what}`, async (t) => {
+  test(`rule 2, no deletion of unique data: not destroyed: ${what}`, async (t) => {
     const bench = stoppedOriginal(t);
     const context = await restored(bench, line ?? {});
     if (line === null) bench.pve.edit(1_000_101, { description: 'mine' });
@@ -224,13 +224,13 @@ for (const [what, line] of theirs)
     assert.deepEqual(bench.pve.writes, []);
   });
 
-test('rule 2, never less than one copy: a whole guest is no remains of a restore', async (t) => {
+test('rule 2, no deletion of unique data: a complete guest is not taken for the leftover of a restore', async (t) => {
   const bench = stoppedOriginal(t);
   await step(bench, await restored(bench), (c, record) => removePartialVm(c, record, COPY));
   assert.ok(bench.pve.vmids().includes(1_000_101));
 });
 
-test('rule 2, never less than one copy: ours, stopped and never started, is taken away', async (t) => {
+test('rule 2, no deletion of unique data: our own copy is deleted if it is stopped and was never started', async (t) => {
   const started = stoppedOriginal(t);
   const its = await restored(started);
   await started.run(started.pve.startByHand(1_000_101));

@@ -1,4 +1,4 @@
-/** Tests rule 11 against the truth of the simulated cluster, as the random stories do at their end. */
+/** Tests rule 11 against the actual state of the simulated cluster, as the random stories do at their end. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { ActBench } from '../act/bench.ts';
@@ -31,12 +31,12 @@ async function told(t: TestContext, steps: readonly string[]): Promise<Stage> {
 
 const MOVE = ['cron', 'always /status.start/ answers 500 no', 'run failover web --planned'];
 
-test('rule 11, nothing that works is harmed: what a move has stopped and nothing starts again is seen', async (t) => {
+test('rule 11, nothing that works is harmed: the checker notices a guest that a move left stopped', async (t) => {
   const stage = await told(t, MOVE);
   assert.throws(() => stage.rules.harm(), /11: web does not run any more since guest 101 on pve1 was left/);
 });
 
-test('rule 11, nothing that works is harmed: what could not be put back is started by a later run', async (t) => {
+test('rule 11, nothing that works is harmed: a later run starts a guest that the rollback could not start', async (t) => {
   const stage = await told(t, [
     ...MOVE,
     'no faults',
@@ -47,7 +47,7 @@ test('rule 11, nothing that works is harmed: what could not be put back is start
   stage.rules.harm();
 });
 
-test('rule 11, nothing that works is harmed: a person may stop it, and a node may die', async (t) => {
+test('rule 11, nothing that works is harmed: a manual stop or a node failure is not a violation', async (t) => {
   const stopped = await told(t, ['cron', 'stop 101 by hand']);
   stopped.rules.harm();
   const died = await told(t, ['cron', 'kill pve1']);
@@ -60,10 +60,10 @@ const MEANWHILE: readonly (readonly [string, (bench: ActBench) => unknown, RegEx
     ({ pve }) => pve.admin('POST', '/cluster/ha/resources', { sid: 'ct:101', state: 'started' }),
     /not stopped, because it could not be started again/,
   ],
-  ['its target has died', ({ pve }) => pve.kill('pve2'), /not stopped, because pve2.* does not answer/],
+  ['its target has failed', ({ pve }) => pve.kill('pve2'), /not stopped, because pve2.* does not answer/],
 ];
 for (const [what, happens, why] of MEANWHILE)
-  test(`rule 11, nothing that works is harmed: right before the stop of a move it turns out that ${what}`, async (t) => {
+  test(`rule 11, nothing that works is harmed: a move does not stop the guest if ${what}`, async (t) => {
     const hook = { path: '/etc/hooks/dns.sh', args: [], timeoutMs: 30_000 };
     const bench = new ActBench(t, { hooks: { before: [hook] } });
     const exec = async (): Promise<typeof bench.execResult> => {

@@ -1,4 +1,4 @@
-/** The rules that never break (lib/README.md, “The rules that never break”), 6: it fails when the rule is broken. */
+/** Tests rule 6 (docs/how-it-works.md, “Invariants”). Each test fails when the rule is broken. */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -22,7 +22,7 @@ function journals(bench: ActBench): Map<string, string> {
   );
 }
 
-test('rule 6, journal first: a step is on disk before it is asked for, its UPID as soon as it is known', async (t) => {
+test('rule 6, journal first: a step is on disk before it is requested, and its UPID as soon as it is known', async (t) => {
   const bench = new ActBench(t);
   await bench.look();
   const looked: string[] = [];
@@ -55,7 +55,7 @@ test('rule 6, journal first: a step is on disk before it is asked for, its UPID 
   );
 });
 
-/** Runs a planned failover, and kills the runner at its n-th journalled write. The journal is as it was on disk then. */
+/** Runs a planned failover, and kills the process at its n-th journaled write. The journal is as it was on disk then. */
 async function killedAt(t: TestContext, call: string, when: 'before' | 'after'): Promise<ActBench> {
   const bench = new ActBench(t);
   await bench.look();
@@ -64,7 +64,7 @@ async function killedAt(t: TestContext, call: string, when: 'before' | 'after'):
   const controller = new AbortController();
   let left: Map<string, string> | null = null;
   bench.pve.onWrite = (write) => {
-    // A dead runner sends nothing.
+    // A killed process sends nothing.
     if (left !== null) throw new LabUnreachable('it', 'refused');
     if (write !== call) return;
     left = journals(bench);
@@ -73,7 +73,7 @@ async function killedAt(t: TestContext, call: string, when: 'before' | 'after'):
   };
   const dying = { ...bench.context, signal: controller.signal };
   await assert.rejects(bench.run(executeOperation(dying, op)));
-  assert.ok(left !== null, `${call} was asked for`);
+  assert.ok(left !== null, `${call} was requested`);
   for (const [path, text] of left as Map<string, string>) writeFileSync(path, text);
   bench.pve.onWrite = () => undefined;
   return bench;
@@ -91,7 +91,7 @@ const calls = [
 ];
 for (const call of calls)
   for (const when of ['before', 'after'] as const)
-    test(`rule 6, journal first: killed ${when} “${call}”, the next run goes on and asks for no task twice`, async (t) => {
+    test(`rule 6, journal first: killed ${when} “${call}”, the next run resumes and requests no task twice`, async (t) => {
       const bench = await killedAt(t, call, when);
       const [op] = bench.context.operations.list().operations;
       assert.ok(op !== undefined);
@@ -104,7 +104,7 @@ for (const call of calls)
       assert.equal(new Set(tasks).size, tasks.length, tasks.join());
     });
 
-test('rule 6, journal first: an answer that is lost leads to looking, not to asking again', async (t) => {
+test('rule 6, journal first: a lost response leads to a read, not to a second request', async (t) => {
   const bench = new ActBench(t);
   await bench.look();
   const { api } = bench;
@@ -127,7 +127,7 @@ const KNOWN: Readonly<Record<string, (data: Operation['data']) => boolean>> = {
   'config pve1/101 description,tags': ({ back }) => back?.epoch === 3,
 };
 
-test('rule 6, journal first: what an undo has to know is on disk before it is asked for', async (t) => {
+test('rule 6, journal first: the data for a rollback is on disk before the change is requested', async (t) => {
   const seen = new Set<string>();
   const look = (bench: ActBench): void => {
     bench.pve.onWrite = (call) => {
@@ -139,7 +139,7 @@ test('rule 6, journal first: what an undo has to know is on disk before it is as
       seen.add(name);
     };
   };
-  // The container is moved, and then back again, since no copy answers.
+  // The guest is moved, and then rolled back, because no copy passes its checks.
   const moved = new ActBench(t);
   await moved.look();
   look(moved);
@@ -159,7 +159,7 @@ test('rule 6, journal first: what an undo has to know is on disk before it is as
   assert.deepEqual([...seen].toSorted(), Object.keys(KNOWN).toSorted());
 });
 
-test('rule 6, journal first: what is told of a step is in the journal by then', async (t) => {
+test('rule 6, journal first: a step is in the journal before it is reported', async (t) => {
   const bench = new ActBench(t, { failover: { maxAttempts: 1 } });
   await bench.look();
   bench.pve.onWrite = (call) => void (call.startsWith('vzrestore') && bench.pve.fill('local'));
@@ -190,7 +190,7 @@ test('rule 6, journal first: an operation ends in the state before it ends in it
   assert.equal(bench.journal(op.id).status, 'done');
 });
 
-test('rule 6, journal first: a run that is killed while it undoes is gone on with by undoing', async (t) => {
+test('rule 6, journal first: a rollback that is killed is resumed as a rollback', async (t) => {
   const bench = new ActBench(t);
   await bench.look();
   const op = await bench.run(
@@ -211,7 +211,7 @@ test('rule 6, journal first: a run that is killed while it undoes is gone on wit
   assert.ok(!bench.pve.writes.some((write) => write.startsWith('vzrestore')));
 });
 
-test('rule 6, journal first: one that had changed nothing when it was cut asks again whether it is still wanted', async (t) => {
+test('rule 6, journal first: an operation that was interrupted before any change checks whether it is still needed', async (t) => {
   const hook = { path: '/etc/hooks/dns.sh', args: [], timeoutMs: 30_000 };
   const bench = new ActBench(t, { hooks: { before: [hook] }, failover: { proof: 'offline-accepted' } });
   await bench.look();

@@ -28,7 +28,7 @@ function recover(steps: readonly string[], inventory = INVENTORY): Promise<numbe
   });
 }
 
-const RULE = 'rule 12, no guest stays down without need';
+const RULE = 'rule 12, no guest stays down needlessly';
 const RESTORE = 'after /POST .nodes.pve2.lxc vmid/';
 const MOVE = 'run failover web --planned --to pve2';
 

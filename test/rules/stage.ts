@@ -21,7 +21,7 @@ export function actionOf(): FailoverAction {
   return action;
 }
 
-/** An operation that has restored its copy on pve2; `line` is what its description says. */
+/** An operation that has restored its copy on pve2; `line` is the lineage line in its description. */
 export async function restored(bench: ActBench, line: Partial<Lineage> = {}): Promise<OperationContext> {
   const context = bench.operation({ volid: BACKUP, restored: true });
   const full = lineOf({ phase: 'restored', operation: context.op.id, ...line });
@@ -35,12 +35,12 @@ export function step(bench: ActBench, context: OperationContext, run: Step['run'
   return bench.run(runStep(context, { name: 'a step', run }));
 }
 
-/** The decision was made while the original's node answered. If it were silent and came back, the original would win. */
+/** The decision was made while the original's node responded. Had it failed and recovered, the original would win. */
 export const start: Step['run'] = (c, record) =>
   startCopy(c, record, COPY, { ...actionOf(), sourceAlive: true });
 export const destroy: Step['run'] = (c, record) => removeUnstarted(c, record, COPY);
 
-/** The original is stopped on its living node, with onboot=0, so nothing forbids the start. */
+/** The original is stopped on an online node, with onboot=0, so nothing blocks the start. */
 export function stoppedOriginal(
   t: TestContext,
   ...given: ConstructorParameters<typeof ActBench> extends [unknown, ...infer Rest] ? Rest : never

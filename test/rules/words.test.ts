@@ -1,4 +1,4 @@
-/** The rules that never break (lib/README.md, “The rules that never break”), 9 and 10: each test fails when its rule is broken. */
+/** Tests rules 9 and 10 (docs/how-it-works.md, “Invariants”). Each test fails when its rule is broken. */
 import assert from 'node:assert/strict';
 import { lstatSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -29,7 +29,7 @@ const PLANNED = { mode: 'planned' } as const;
 const explained: readonly (readonly [string, World])[] = [
   ['a failover', dueWorld()],
   [
-    'a failover of a living source',
+    'a failover of an online source',
     world().answers('dns', 'refused').failed().record('dns', { restartedAt: 1 }),
   ],
   ['a restart', world().answers('dns', 'refused').failed()],
@@ -50,7 +50,7 @@ const explained: readonly (readonly [string, World])[] = [
     dueWorld().but((w) => w.view.ha.push({ sid: 'ct:101', state: 'started', group: null, comment: '' })),
   ],
   [
-    'the later copy’s node is half dead',
+    'the later copy’s node responds only in part',
     world()
       .copy()
       .stops('pve1', 101)
@@ -61,7 +61,7 @@ const explained: readonly (readonly [string, World])[] = [
   ],
 ];
 for (const [what, w] of explained)
-  test(`rule 9, explainable: ${what}`, () => {
+  test(`rule 9, every refusal gives its reason: ${what}`, () => {
     const decision: Decision = w.decides();
     assert.ok(decision.gates.length > 0, 'it names its gates');
     for (const gate of decision.gates) {
@@ -80,14 +80,14 @@ for (const [what, w] of explained)
     for (const rejected of decision.rejected) assert.ok(text.includes(rejected.why) && rejected.why !== '');
   });
 
-test('rule 10, no secret leaves: not by state, journal, events, errors or a child’s environment', async (t) => {
+test('rule 10, no secrets: in the state, journal, events, errors or a child’s environment', async (t) => {
   const secret = password('plug');
   const encoded = Buffer.from(`admin:${secret}`).toString('base64');
   const hook = { path: '/hooks/x', args: [], timeoutMs: 1000 };
   const bench = new ActBench(t, { hooks: { before: [hook], after: [hook] } }, (w) => {
     w.fences['pve1'] = [PLUG_CONFIG];
   });
-  // The plug repeats its request, and breaks.
+  // The plug echoes the request, and fails.
   const agent = new MockAgent();
   agent.disableNetConnect();
   const seen: string[] = [];
@@ -125,7 +125,7 @@ test('rule 10, no secret leaves: not by state, journal, events, errors or a chil
   assert.ok(!said.includes(secret) && !said.includes(encoded));
 });
 
-test('rule 10, no secret leaves: nor when a server or a fence agent repeats it, nor with the metrics', async (t) => {
+test('rule 10, no secrets: in the echo of a server or fence agent, or in the metrics', async (t) => {
   const secret = password('repeated');
   registerSecret(secret);
   const bench = new ActBench(t);
@@ -151,7 +151,7 @@ test('rule 10, no secret leaves: nor when a server or a fence agent repeats it, 
   assert.ok(!metrics.includes(JSON.stringify(secret).slice(1, -1)));
 });
 
-test('rule 10, no secret leaves: nor with the result or the error of a command', async () => {
+test('rule 10, no secrets: in the result or the error of a command', async () => {
   const secret = password('command');
   registerSecret(secret);
   const repeats = defineCommand({
@@ -179,7 +179,7 @@ test('rule 10, no secret leaves: nor with the result or the error of a command',
   ]);
 });
 
-test('rule 10, no secret leaves: what is told is redacted, as text and as JSON', () => {
+test('rule 10, no secrets: in events, as text or as JSON', () => {
   registerSecret('4f1c-very-secret');
   for (const json of [false, true]) {
     const lines: string[] = [];
@@ -197,7 +197,7 @@ test('rule 10, no secret leaves: what is told is redacted, as text and as JSON',
   }
 });
 
-test('rule 10, no secret leaves: nor with a page of the report', () => {
+test('rule 10, no secrets: in a page of the report', () => {
   const secret = password('page');
   registerSecret(secret);
   assert.equal(html`<p>the server says ${secret}</p>`.text, '<p>the server says ***</p>');

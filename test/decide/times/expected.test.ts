@@ -38,7 +38,7 @@ const ACTION: FailoverAction = {
   takes: { memory: null, disks: {}, backups: 'nas' },
 };
 
-test('by the rate of this container, else of its storage and node, else of its storage, else of any', () => {
+test('estimates by the rate of this guest, then of its storage and node, then of its storage, then of any', () => {
   const [own, same, storage, any] = [
     restored('dns', 10, { node: 'pve9', storage: 'other' }),
     restored('web', 20),
@@ -51,10 +51,10 @@ test('by the rate of this container, else of its storage and node, else of its s
   assert.equal(seconds(same, storage, any), 51);
   assert.equal(seconds(storage, any), 21);
   assert.equal(seconds(any), 11);
-  assert.equal(seconds(), 12, 'measured on a genuine cluster: 89 MB/s');
+  assert.equal(seconds(), 12, 'measured on a real cluster: 89 MB/s');
 });
 
-test('the newest three of a kind, by their bytes', () => {
+test('uses the newest three tasks of a kind, weighted by their bytes', () => {
   const rates = [1, 100, 100, 100].map((rate) => restored('dns', rate));
   assert.equal(Math.round((createEstimator(rates).task(WORK) ?? 0) / 1_000), 11);
 });
@@ -76,7 +76,7 @@ test('a vzdump’s size is known from the last one', () => {
   assert.equal(createEstimator([before]).task(dump), 2_000);
 });
 
-test('journals without times, of failures, and of a clock that was set back say nothing', () => {
+test('ignores journals without times, of failures, and from a clock that was set back', () => {
   for (const patch of [
     { endedAt: undefined },
     { exitstatus: null },
@@ -91,7 +91,7 @@ test('journals without times, of failures, and of a clock that was set back say 
   }
 });
 
-test('a verification, by the container’s last one', () => {
+test('estimates a verification from the guest’s last one', () => {
   assert.equal(createEstimator([]).verify('dns'), null);
   const verified = (container: string, ms: number): Operation => ({
     ...operation({ container }),
@@ -102,7 +102,7 @@ test('a verification, by the container’s last one', () => {
   assert.equal(createEstimator(both).verify('other'), 9_000);
 });
 
-test('a container’s start says nothing of a virtual machine, which has to boot, nor the other way round', () => {
+test('start times of containers and VMs are not used for each other', () => {
   const started = (container: string, type: 'lxc' | 'qemu', ms: number): Operation => {
     const op = restored(container, type === 'lxc' ? 100 : 20);
     if (type === 'qemu') op.data.type = type;
@@ -125,20 +125,16 @@ test('a container’s start says nothing of a virtual machine, which has to boot
     answers: true,
   });
   const { answerMs, answers } = createEstimator([desk]).wayBack(machine, 1_000 * MB, true) ?? {};
-  assert.deepEqual([answerMs, answers], [0, false], 'nothing is asked of it but whether it runs');
+  assert.deepEqual([answerMs, answers], [0, false], 'only its running state is checked');
   assert.equal(createEstimator([dns, desk]).verify('web'), 3_000);
   assert.equal(createEstimator([dns]).verify('home', 'qemu'), null);
   const silent = started('old', 'qemu', 10_000);
   for (const step of silent.steps) step.note = `VM 202 runs on pve2 and stays up; ${STATUS_ONLY_TEXT}`;
-  assert.equal(
-    createEstimator([desk, silent]).verify('home', 'qemu'),
-    90_000,
-    'nobody has waited for its answer',
-  );
+  assert.equal(createEstimator([desk, silent]).verify('home', 'qemu'), 90_000, 'its service was not checked');
   assert.equal(createEstimator([dns]).wayBack(machine, 1_000 * MB)?.answers, false);
 });
 
-test('an operation leaves what the next one’s estimate is made of, and tells its own', async (t) => {
+test('an operation reports its estimate, and records the data for the next one', async (t) => {
   const bench = new ActBench(t);
   await bench.look();
   const { op } = await bench.act({ mode: 'planned' });
@@ -153,7 +149,7 @@ test('an operation leaves what the next one’s estimate is made of, and tells i
   );
 });
 
-test('the way back: the restore by its bytes, then start and first answer, of a test as of a failover', () => {
+test('the recovery time is the restore by size plus start and first response, from tests and failovers alike', () => {
   assert.equal(createEstimator([]).wayBack(ACTION, 1_000 * MB), null, 'nothing was ever restored here');
   const drill = restored('dns', 10);
   const [step] = drill.steps;
@@ -181,14 +177,14 @@ test('the way back: the restore by its bytes, then start and first answer, of a 
   );
 });
 
-test('a standby has been restored already, whatever its size', () => {
+test('the estimate for a standby includes no restore, whatever its size', () => {
   const standby = { vmid: 999_100_101, node: 'pve2', volid: 'nas:backup/x.tar.zst' };
   const way = createEstimator([restored('dns', 1)]).wayBack({ ...ACTION, standby }, 100_000 * MB);
   assert.equal(way?.restoreMs, 0);
   assert.equal(recoveryEstimateText(way.answerMs, way), 'up again in about 5 s');
 });
 
-test('what people read of it is no more exact than it can be', () => {
+test('the displayed estimate is rounded up to a realistic precision', () => {
   const said = (ms: number): string => recoveryEstimateText(ms, { answers: true });
   assert.equal(said(100), 'back in about 5 s');
   assert.equal(said(87_000), 'back in about 1 min 30 s');
@@ -196,7 +192,7 @@ test('what people read of it is no more exact than it can be', () => {
   assert.equal(recoveryEstimateText(41_000, { answers: false }), 'up again in about 45 s');
 });
 
-test('a journal tells how long it should take, for as long as that is to come', () => {
+test('a journal shows the estimated time only while some of it remains', () => {
   const op = operation({ container: 'dns' });
   assert.equal(startedText(op), op.reason);
   assert.equal(remainingText(op, op.createdAt), '');

@@ -1,4 +1,4 @@
-/** Journals that say how long restores have taken. */
+/** Journals that record how long restores took. */
 import type { Operation } from '../../../lib/model/operation.ts';
 import { draftOperation, elsewhere } from '../../state/fixtures.ts';
 import { NOW } from '../parts.ts';

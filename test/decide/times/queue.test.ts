@@ -29,7 +29,7 @@ function minutes(those: readonly QueuedFailover[], limits: Partial<Limits> = {})
   );
 }
 
-test('one node restores one after the other, and as many from one storage as the limits say', () => {
+test('a node restores one guest at a time, and a storage as many as the limits allow', () => {
   assert.deepEqual(minutes(turns(3)), [5, 7, 9]);
   assert.deepEqual(minutes(turns(3), { restoresPerNode: 3 }), [5, 5, 7]);
   const spread = turns(3).map((turn, index) => ({ ...turn, target: `home/pve${index}` }));
@@ -37,23 +37,23 @@ test('one node restores one after the other, and as many from one storage as the
   assert.deepEqual(minutes(spread, { restoresPerStorage: 3 }), [5, 5, 5]);
 });
 
-test('a run begins only so many, and an hour', () => {
+test('the queue respects the limits per run and per hour', () => {
   const free = { restoresPerNode: 100, restoresPerStorage: 100 };
   assert.deepEqual(minutes(turns(8), free), [5, 5, 5, 6, 6, 6, 65, 65]);
   assert.deepEqual(minutes(turns(8, { alone: false }), free), Array(8).fill(5), 'of a node that is off');
   assert.deepEqual(minutes(turns(8, { manual: true, noticedMs: 0 }), free), Array(8).fill(2));
 });
 
-test('standbys are started side by side', () => {
+test('standbys are started in parallel', () => {
   assert.deepEqual(minutes(turns(3, { way: { restoreMs: 0, answerMs: 5_000, answers: true } })), [3, 3, 3]);
 });
 
-test('limits of none let none begin by itself', () => {
+test('limits of zero allow no automatic failover', () => {
   assert.deepEqual(minutes(turns(2), { failoversPerHour: 0 }), []);
   assert.deepEqual(minutes(turns(2, { manual: true }), { failoversPerHour: 0 }), [5, 7]);
 });
 
-test('a node with thousands of them is no work', () => {
+test('handles a node with thousands of guests', () => {
   const begun = performance.now();
   assert.equal(minutes(turns(3_000)).length, 3_000);
   assert.ok(performance.now() - begun < 5_000);
