@@ -1,6 +1,8 @@
 /** Tests that a dry run cannot be mistaken for a real one, and that a failback is recorded as one. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { openState } from '../../lib/state/store.ts';
+import { systemClock } from '../../lib/util/clock.ts';
 import { openInside } from './in-process.ts';
 
 test('a dry run announces itself and says what it would do', async (t) => {
@@ -21,19 +23,24 @@ test('a dry run announces itself and says what it would do', async (t) => {
   );
 });
 
-test('history shows a failback as one, and status stops advising it', async (t) => {
+test('history shows a failback as one', async (t) => {
   const stage = await openInside(t);
-  await stage.run('check-and-failover');
-  await stage.nodeDies('pve1');
-  assert.equal((await stage.run('failover', 'web')).code, 0);
-  await stage.nodeReturns('pve1');
-  await stage.run('reconcile');
+  assert.equal((await stage.run('failover', 'web', '--planned')).code, 0);
   assert.match((await stage.run('failback', 'web', '--dry-run')).stdout, /^web: failback: would /);
+  assert.equal((await stage.run('failback', 'web')).code, 0);
+  const { stdout } = await stage.run('history');
+  assert.deepEqual(stdout.match(/fail(?:over|back)/g), ['failback', 'failover']);
+});
+
+test('status does not advise a failback that has happened since the last poll', async (t) => {
+  const stage = await openInside(t);
+  await stage.run('failover', 'web', '--planned');
   await stage.run('check-and-failover');
   const advice = /`proxwarden failback web`/;
   assert.match((await stage.run('status')).stdout, advice);
-  assert.equal((await stage.run('failback', 'web')).code, 0);
-  // The last poll is from before the failback.
+  await openState(stage.state, { clock: systemClock }).update(({ containers }) => {
+    const current = containers['web']?.current ?? assert.fail();
+    Object.assign(current, { node: 'pve1', vmid: 2_000_102, epoch: 2 });
+  });
   assert.doesNotMatch((await stage.run('status')).stdout, advice);
-  assert.deepEqual((await stage.run('history')).stdout.match(/fail(?:over|back)/g), ['failback', 'failover']);
 });

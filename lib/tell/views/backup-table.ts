@@ -61,9 +61,8 @@ export function backupRow(backup: BackupView, rules: BackupOwnerRules, choice: B
 }
 
 export function backupTable(rows: readonly BackupRow[], now: number, columns: number): string {
-  // The name column can be dropped if there is only one guest.
-
-  const onlyGuest = new Set(rows.map((row) => row.container)).size === 1 ? ['GUEST'] : [];
+  // A single guest needs no name. With several, the date in the volid stands in for the age.
+  const lastToDrop = new Set(rows.map((row) => row.container)).size === 1 ? 'GUEST' : 'AGE';
   return table(
     ['GUEST', 'VOLID', 'CREATED', 'AGE', 'SIZE', 'COPY', 'VERIFIED', 'FLAGS', 'USE'],
     rows.map((row) => [
@@ -84,7 +83,7 @@ export function backupTable(rows: readonly BackupRow[], now: number, columns: nu
       row.verdict,
     ]),
     columns,
-    ['CREATED', 'FLAGS', 'VERIFIED', 'COPY', 'SIZE', ...onlyGuest, 'AGE'],
+    ['CREATED', 'FLAGS', 'VERIFIED', 'COPY', 'SIZE', lastToDrop],
   );
 }
 
