@@ -14,7 +14,7 @@ import { rawServer } from './raw-server.ts';
 
 const TYPE = 'content-type: application/json;charset=UTF-8\r\n';
 
-/** Writes bytes, and says when the client's deadline is over, so that no machine is too slow for the test. */
+/** Writes bytes, and signals when the client's deadline expires, so that no machine is too slow for the test. */
 type Behaviour = (write: (bytes: string | Buffer) => boolean, expire: () => void) => void;
 
 function deadlineByHand(): Clock & { expire: () => void } {
@@ -92,11 +92,11 @@ const BAD: Readonly<Record<string, World>> = {
     bytes: drip('HTTP/1.1 2', '0'),
     says: /gave no complete answer: /,
   },
-  'a body that drips for ever': {
+  'a body that trickles forever': {
     bytes: drip(`HTTP/1.1 200 OK\r\n${TYPE}transfer-encoding: chunked\r\n\r\n`, '1\r\n \r\n'),
     says: /gave no complete answer: no answer within 5 s/,
   },
-  'informational answers for ever': {
+  'endless informational responses': {
     bytes: drip('', 'HTTP/1.1 102 Processing\r\n\r\n'),
     says: /gave no complete answer: /,
   },
@@ -105,7 +105,7 @@ const BAD: Readonly<Record<string, World>> = {
     says: /gave no complete answer: it does not speak HTTP as it should/,
   },
   'no HTTP at all': { bytes: 'SSH-2.0-OpenSSH_9.2\r\n', says: /it does not speak HTTP as it should/ },
-  'a length that is no number': {
+  'a content length that is not a number': {
     bytes: http(`${TYPE}content-length: many\r\n`, '{"data":1}'),
     says: /it does not speak HTTP as it should/,
   },
@@ -125,7 +125,7 @@ const BAD: Readonly<Record<string, World>> = {
     bytes: http(`x-big: ${'x'.repeat(1024 * 1024)}\r\n${TYPE}`, '{}'),
     says: /gave no complete answer: the answer has too many headers/,
   },
-  'gzip, though not asked for': {
+  'unrequested gzip': {
     bytes: withLength(gzipSync('{"data":{"version":"8.4"}}'), `${TYPE}content-encoding: gzip\r\n`),
     says: /cannot be used: it is compressed \(gzip\), which nobody asked for/,
   },
@@ -141,17 +141,17 @@ const BAD: Readonly<Record<string, World>> = {
     bytes: withLength('{"data":{"version":"8.4"}}', ''),
     says: /cannot be used: it is without a content type, not JSON/,
   },
-  'nothing after 200': { bytes: withLength(''), says: /its JSON is cut or broken/ },
+  'an empty body with status 200': { bytes: withLength(''), says: /its JSON is cut or broken/ },
   'no content': {
     bytes: http('', '', '204 No Content'),
     says: /cannot be used: its status is 204/,
   },
-  'nesting without end': {
+  'unclosed nesting': {
     bytes: withLength(`{"data":${'['.repeat(200_000)}`),
     says: /its JSON is cut or broken/,
   },
   'NUL bytes': { bytes: withLength(Buffer.alloc(100)), says: /its JSON is cut or broken/ },
-  'the answer to another question': {
+  'the response to a different request': {
     bytes: withLength('{"data":[{"vmid":101}]}'),
     says: /is not as expected/,
   },
@@ -174,36 +174,41 @@ const BAD: Readonly<Record<string, World>> = {
 };
 
 for (const [name, { bytes, says }] of Object.entries(BAD))
-  test(`${name}: one sentence, one request, and a write stays open`, async () => {
+  test(`${name} gives a one-line error without a retry`, async () => {
     const read = await answeredWith(bytes, version);
-    assert(read.result instanceof RequestError, `it was taken: ${String(read.result)}`);
+    assert(read.result instanceof RequestError, `the client accepted it: ${String(read.result)}`);
     assert.match(read.result.message, says);
     assert.doesNotMatch(read.result.message, /\n|undefined|\[object|HPE_|UND_ERR/);
     assert(!`${read.result.message}${read.result.hint ?? ''}`.includes(SECRET));
     assert.equal(read.requests, 1);
     const write = await answeredWith(bytes, start);
     assert(write.result instanceof RequestError);
-    // A redirect comes from a server that did not carry out the request. Any other answer may come from one that has passed it
-    // on.
+    // A redirect comes from a server that did not carry out the request. Any other response may come from a proxy that has
+    // forwarded it.
     assert.equal(write.result.outcome, /redirect/.test(name) ? 'refused' : 'unknown');
     assert.equal(write.requests, 1);
   });
 
-test('what is odd but complete is taken', async () => {
+test('accepts unusual but complete responses', async () => {
   const odd: Readonly<Record<string, Buffer>> = {
-    'HTTP/1.0, until it closes': http(TYPE, '{"data":{"version":"8.4.21"}}', '200 OK', 'HTTP/1.0'),
+    'HTTP/1.0, ended by closing the connection': http(
+      TYPE,
+      '{"data":{"version":"8.4.21"}}',
+      '200 OK',
+      'HTTP/1.0',
+    ),
     'the same header twice': withLength(
       '{"data":{"version":"8.4.21"}}',
       `${TYPE}set-cookie: a=1\r\nset-cookie: b=2\r\n${TYPE}`,
     ),
-    'invalid UTF-8 in what nobody reads': withLength(
+    'invalid UTF-8 in an unused field': withLength(
       Buffer.concat([
         Buffer.from('{"data":{"version":"8.4.21","repoid":"'),
         Buffer.from([0xff, 0xfe, 0xc0]),
         Buffer.from('"}}'),
       ]),
     ),
-    'keys that nobody knows': withLength('{"data":{"version":"8.4.21","new":{"a":[1]}},"total":1,"x":null}'),
+    'unknown keys': withLength('{"data":{"version":"8.4.21","new":{"a":[1]}},"total":1,"x":null}'),
     'one byte at a time': http(
       `${TYPE}transfer-encoding: chunked\r\n`,
       `${Array.from('{"data":{"version":"8.4.21"}}')
@@ -215,7 +220,7 @@ test('what is odd but complete is taken', async () => {
     assert.equal((await answeredWith(bytes, version)).result, '8.4.21', name);
 });
 
-test('a TLS handshake that breaks off, at either half: nothing was sent', async () => {
+test('a failed TLS handshake counts as not sent', async () => {
   const breaks: readonly ((socket: Socket) => void)[] = [
     (socket) => socket.once('data', () => socket.destroy()),
     (socket) => socket.once('data', () => socket.resetAndDestroy()),
@@ -239,7 +244,7 @@ test('a TLS handshake that breaks off, at either half: nothing was sent', async 
   }
 });
 
-test('a redirect is never followed: the other host sees nothing, the token least of all', async (t) => {
+test('never follows a redirect, so no other host gets the token', async (t) => {
   const other = await serve((_, response) => json(response, { version: '8.4.21' }));
   t.after(() => other.close());
   for (const status of [301, 302, 303, 307, 308]) {
@@ -255,7 +260,7 @@ test('a redirect is never followed: the other host sees nothing, the token least
   assert.deepEqual(other.seen, []);
 });
 
-test('a bad endpoint in front of a good one: reads go on to the good one where no answer came', async (t) => {
+test('a read moves on to the next endpoint after a malformed HTTP response', async (t) => {
   const good = await serve((_, response) => json(response, { version: '8.4.21' }));
   t.after(() => good.close());
   const worlds = ['chunked garbage', 'no HTTP at all', 'a header of a megabyte'];
@@ -279,7 +284,7 @@ test('a bad endpoint in front of a good one: reads go on to the good one where n
   }
 });
 
-test('an older version without a field: what is not said is not made up', async (t) => {
+test('does not invent values for fields that an older version omits', async (t) => {
   const replies: Record<string, unknown> = {
     '/cluster/status': [{ type: 'node', name: 'pve1', local: 1, online: 1 }],
     '/cluster/resources': [
@@ -304,13 +309,13 @@ test('an older version without a field: what is not said is not made up', async 
   const { nodes, guests, storages } = await api.resources();
   assert.deepEqual(
     [nodes[0]?.status, guests[0]?.status, guests[0]?.tags, storages[0]?.active],
-    // A node that reports no storages says nothing against this one.
+    // A node that reports no storage status is no evidence that this storage is inactive.
     ['unknown', 'unknown', [], true],
   );
   assert.deepEqual(api.skipped(), [
     'reading the cluster’s resources: skipped an unreadable row (status of odd: is missing or unreadable)',
   ]);
-  // A node that is not said to be online is not thereby offline.
+  // A node without an online field does not count as offline.
   replies['/cluster/status'] = [
     { type: 'cluster', name: 'home' },
     { type: 'node', name: 'pve1' },
@@ -320,7 +325,7 @@ test('an older version without a field: what is not said is not made up', async 
   assert.match(silent.error ?? '', /quorate of home: is missing or unreadable/);
 });
 
-test('`"data":null` where a list belongs is no empty list: an empty netstat would be evidence', async (t) => {
+test('does not read `"data":null` as an empty list, because an empty netstat is evidence', async (t) => {
   const server = await serve((_, response) => json(response, null));
   const api = client([server.endpoint]);
   t.after(async () => {

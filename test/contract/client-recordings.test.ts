@@ -1,4 +1,4 @@
-/** Checks that the client's schemas can read every recorded reply of a genuine PVE to a call that the client makes. */
+/** Checks that the client's schemas can read every recorded reply of a real PVE to a call that the client makes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as z from 'zod';
@@ -127,7 +127,7 @@ const WRITTEN_ONLY = [
   /^\/cluster\/backup\/[^/]+$/,
 ];
 
-test('every recorded reply to a read of ours can be parsed', (t) => {
+test('parses every recorded reply to a read that the client makes', (t) => {
   let parsed = 0;
   let refused = 0;
   let other = 0;
@@ -140,7 +140,7 @@ test('every recorded reply to a read of ours can be parsed', (t) => {
       other++;
       const read = method === 'GET' && !WRITTEN_ONLY.some((pattern) => pattern.test(path));
       if (read && status === 200 && ours.some(({ matches }) => matches(path)))
-        wrong.push(`${where}: the client asks for ${path}, and no reader is here for it`);
+        wrong.push(`${where}: the client requests ${path}, but this test has no reader for it`);
     } else if (status !== 200) refused++;
     else
       try {
@@ -153,7 +153,7 @@ test('every recorded reply to a read of ours can be parsed', (t) => {
   }
   count(
     t,
-    `${parsed} replies parsed; not applicable: ${refused} errors, ${other} of calls that are no reads of ours`,
+    `Client: parsed ${parsed} recorded replies (skipped: ${refused} errors, ${other} replies to writes or unused calls)`,
   );
   const unseen = READERS.filter(([pattern]) => !used.has(pattern)).map(([pattern]) => pattern.source);
   t.diagnostic(`never recorded with success: ${unseen.join(' ')}`);
@@ -161,7 +161,7 @@ test('every recorded reply to a read of ours can be parsed', (t) => {
   assert(parsed > 300, `only ${parsed} replies were found`);
 });
 
-test('every recorded UPID of a write can be parsed, and nothing else is taken for one', (t) => {
+test('parses every recorded UPID, and takes nothing else for one', (t) => {
   let upids = 0;
   for (const { where, method, status, body } of replies()) {
     if (method === 'GET' || status !== 200) continue;
@@ -170,11 +170,11 @@ test('every recorded UPID of a write can be parsed, and nothing else is taken fo
     assert.equal(isUpid, typeof data === 'string' && parseUpid(data) !== null, where);
     if (isUpid) upids++;
   }
-  count(t, `${upids} UPIDs parsed`);
+  count(t, `Client: parsed ${upids} recorded task IDs (UPIDs)`);
   assert(upids > 100);
 });
 
-test('every recorded log of a task that failed has a decisive line, every backup’s log its archive', (t) => {
+test('finds the cause in every recorded log of a failed task, and the archive in every backup log', (t) => {
   let failed = 0;
   let archives = 0;
   for (const { where, path, status, body } of replies()) {

@@ -63,7 +63,7 @@ function newTo8(schema: readonly SchemaEntry[], request: Sent): string[] {
 }
 
 /**
- * Checks that the client never sends requests that overwrite a guest, and never asks for the next free vmid, which two runners
+ * Checks that the client never sends requests that overwrite a guest, and never asks for the next free vmid, which two hosts
  * would both take. The schema allows them.
  */
 function neverSent(sent: readonly Sent[]): void {
@@ -77,7 +77,7 @@ function neverSent(sent: readonly Sent[]): void {
   }
 }
 
-test('every request of the client is one that PVE’s schema allows', async (t) => {
+test('PVE’s schema allows every request of the client', async (t) => {
   const sent: Sent[] = [];
   const server = await listener(sent);
   t.after(() => server.close());
@@ -116,7 +116,7 @@ test('every request of the client is one that PVE’s schema allows', async (t) 
       .filter(({ matches }) => !asked.some((path) => matches(path)))
       .map(({ text }) => text),
     [],
-    `paths in the sources that were not asked for: ${add}`,
+    `paths in the sources that were never requested: ${add}`,
   );
   assert(sent.some(({ url }) => url.includes('/tasks?')));
   assert.deepEqual(wrongWith(sent), []);
@@ -124,7 +124,7 @@ test('every request of the client is one that PVE’s schema allows', async (t) 
   const different = new Set(sent.map(({ method, url }) => `${method} ${url.split('?')[0] ?? ''}`));
   count(
     t,
-    `${sent.length} requests (${different.size} different calls) of ${methods.length} methods are allowed by the schema`,
+    `Client: ${sent.length} requests conform to the API schema (${different.size} distinct calls, ${methods.length} methods)`,
   );
 });
 
@@ -146,10 +146,10 @@ function passes(check: Check, held: Privileges, values: ReadonlyMap<string, stri
   return any === 'any' ? names.some(has) : names.every(has);
 }
 
-/** Only root uses `accounts.`; the privileges for the others are granted by hand. */
+/** Only root uses `accounts.`; the privileges for the others are granted manually. */
 const BY_ROOT = /^(?:accounts|powerNode|setOnbootDelay)$/;
 
-test('the roles that init makes hold what the schema asks for each call', async (t) => {
+test('the roles that init creates have the privileges that the schema requires for each call', async (t) => {
   const held: Record<string, Record<string, boolean>> = {};
   for (const { path, role, propagate } of grantsFor(['nas', 'pbs', 'local'], [], {
     isPaired: true,
@@ -199,7 +199,7 @@ const text = fc.oneof(
 );
 const tag = fc.stringMatching(/^[a-z0-9_][a-z0-9_\-+.]{0,30}$/);
 
-test('no text of a person makes a request that the schema forbids', async (t) => {
+test('no user-supplied text produces a request that the schema forbids', async (t) => {
   const sent: Sent[] = [];
   const server = await listener(sent);
   t.after(() => server.close());
@@ -239,7 +239,7 @@ function templateProblems(template: string): string[] {
   ];
 }
 
-test('the check itself finds what is wrong', () => {
+test('the schema check detects invalid requests', () => {
   const schema = loadSchema();
   const find = (method: string, url: string, body: Record<string, string> | string = ''): string[] =>
     complaints(schema, {

@@ -66,7 +66,7 @@ async function rejected(promise: Promise<unknown>): Promise<RequestError> {
   // No secret appears in an error, not even in its cause.
   for (const text of [inspect(error, { depth: 8, showHidden: true }), error.hint ?? '', error.raw])
     assert(!text.includes(SECRET), text);
-  assert(!/\n/.test(error.message), 'one sentence');
+  assert(!/\n/.test(error.message), 'the message has more than one line');
   return error;
 }
 
@@ -122,7 +122,7 @@ const CASES: readonly Case[] = [
     timeoutMs: 1000,
   },
   {
-    name: 'no answer at all',
+    name: 'no response at all',
     handler: () => undefined,
     message: /gave no complete answer: no answer within 1 s/,
     timeoutMs: 1000,
@@ -134,18 +134,18 @@ const CASES: readonly Case[] = [
   },
 ];
 for (const { name, handler, message, timeoutMs } of CASES) {
-  test(`${name}: a write is unknown and was sent once`, async () => {
+  test(`${name}: a write is sent once, and its outcome is unknown`, async () => {
     const error = await fault(handler, start, timeoutMs);
     assert.match(error.message, message);
     assert.equal(error.outcome, 'unknown');
     assert.deepEqual(tls.seen, ['POST /api2/json/nodes/pve1/lxc/101/status/start']);
   });
-  test(`${name}: a read fails too`, async () => {
+  test(`${name}: a read fails`, async () => {
     assert.match((await fault(handler, version, timeoutMs)).message, message);
   });
 }
 
-test('a 50 MB answer is not read to its end', async () => {
+test('stops reading a 50 MB response', async () => {
   let written = 0;
   const chunk = Buffer.alloc(1024 * 1024, ' ');
   const error = await fault((_, response) => {
@@ -158,10 +158,10 @@ test('a 50 MB answer is not read to its end', async () => {
     push();
   }, version);
   assert.match(error.message, /larger than 10 MiB/);
-  assert(written < 50, `${written} MiB were taken`);
+  assert(written < 50, `${written} MiB were read`);
 });
 
-test('595 with an empty body: nothing was carried out', async () => {
+test('a 595 with an empty body counts as not sent', async () => {
   const error = await fault(
     (_, response) => response.writeHead(595, 'No route to host', { connection: 'close' }).end(),
     start,
@@ -170,7 +170,7 @@ test('595 with an empty body: nothing was carried out', async () => {
   assert.match(error.message, /cannot reach node pve1 \(595 No route to host\)/);
 });
 
-test('a late 401 is still understood', async () => {
+test('a delayed 401 is reported as an authentication failure', async () => {
   const error = await fault(
     (_, response) =>
       setTimeout(() => response.writeHead(401, 'No ticket', { connection: 'close' }).end(), 300),
@@ -179,7 +179,7 @@ test('a late 401 is still understood', async () => {
   assert.deepEqual([error.outcome, error.status, error.failure], ['refused', 401, 'auth']);
 });
 
-test('a server that echoes the token: it is cut out', async () => {
+test('redacts the token when a server echoes it', async () => {
   const error = await fault((request, response) => {
     const echo = String(request.headers.authorization);
     assert.equal(echo, `PVEAPIToken=${TOKEN}`);
@@ -190,7 +190,7 @@ test('a server that echoes the token: it is cut out', async () => {
   assert.match(error.message, /proxwarden@pve!cli=\*\*\*/);
 });
 
-test('a reset before the TLS handshake: nothing was sent', async () => {
+test('a reset before the TLS handshake counts as not sent', async () => {
   onConnection = (socket) => socket.destroy();
   const error = await fault(() => undefined, start);
   assert.equal(error.outcome, 'not-sent');
@@ -198,7 +198,7 @@ test('a reset before the TLS handshake: nothing was sent', async () => {
   assert.equal(tls.seen.length, 0);
 });
 
-test('a certificate that is not trusted: nothing was sent', async () => {
+test('sends nothing to a server with an untrusted certificate', async () => {
   tls.seen.length = 0;
   const api = client([tls.endpoint]);
   const error = await rejected(start(api));
@@ -208,7 +208,7 @@ test('a certificate that is not trusted: nothing was sent', async () => {
   await api.close();
 });
 
-test('a pinned fingerprint: the right one works, another one sends nothing', async () => {
+test('sends requests only to a server with the pinned fingerprint', async () => {
   answer = (_, response) => json(response, { version: '8.4.21' });
   tls.seen.length = 0;
   const sha256 = [new X509Certificate(tls.ca).fingerprint256];
@@ -231,7 +231,7 @@ test('a pinned fingerprint: the right one works, another one sends nothing', asy
   await wrong.close();
 });
 
-test('HTTPS asked of a plain HTTP port: said so', async () => {
+test('reports that a plain HTTP port does not support TLS', async () => {
   const plain = await serve(() => undefined);
   const api = client([plain.endpoint.replace('http:', 'https:')]);
   const error = await rejected(start(api));
@@ -241,8 +241,8 @@ test('HTTPS asked of a plain HTTP port: said so', async () => {
   await plain.close();
 });
 
-test('a connection that nobody accepts in time: nothing was sent', async (t) => {
-  // The TCP connection succeeds, but TLS never answers.
+test('a connection timeout counts as not sent', async (t) => {
+  // The TCP connection succeeds, but the TLS handshake gets no response.
   const mute = await rawServer(() => undefined);
   const api = client([mute.endpoint.replace('http:', 'https:')], { timeoutMs: 1000 });
   t.after(async () => {
@@ -256,7 +256,7 @@ test('a connection that nobody accepts in time: nothing was sent', async (t) => 
 
 const OK = `HTTP/1.1 200 OK\r\ncontent-type: application/json\r\ncontent-length: 22\r\nconnection: keep-alive\r\n\r\n{"data":{"version":8}}`;
 
-test('a kept-alive connection that is closed on reading a POST: seen once, over one connection', async (t) => {
+test('does not resend a POST after the server closes a keep-alive connection', async (t) => {
   let posts = 0;
   let connections = 0;
   const server = await rawServer((socket) => {
@@ -282,7 +282,7 @@ test('a kept-alive connection that is closed on reading a POST: seen once, over 
   assert.deepEqual([posts, connections], [1, 1]);
 });
 
-test('POSTs side by side on connections that break: each at most once', async (t) => {
+test('sends each concurrent POST at most once when connections break', async (t) => {
   const posts = new Map<string, number>();
   const server = await rawServer((socket) => {
     socket.on('data', (data: Buffer) => {
@@ -304,7 +304,7 @@ test('POSTs side by side on connections that break: each at most once', async (t
   assert.deepEqual([posts.size, [...posts.values()].every((count) => count === 1)], [20, true]);
 });
 
-test('a server that closes idle connections: a POST succeeds once or fails, never twice', async (t) => {
+test('never sends a POST twice to a server that closes idle connections', async (t) => {
   let posts = 0;
   const upid = JSON.stringify({ data: UPID });
   const server = await rawServer((socket) => {
@@ -336,7 +336,7 @@ test('a server that closes idle connections: a POST succeeds once or fails, neve
   }
 });
 
-test('answers keep working after faults', async () => {
+test('requests still succeed after these faults', async () => {
   answer = (_, response) => json(response, { version: '8.4.21' });
   const api = client([tls.endpoint], { ca: tls.ca });
   assert.equal(await api.version(), '8.4.21');

@@ -35,7 +35,7 @@ test('an unknown key is not verified', () => {
   ]);
 });
 
-test('a need that the API does not show is not verified, for the values that have it', () => {
+test('a requirement that the API does not show is not verified, for the values that have it', () => {
   const plain = 'vga: std\nserial0: socket\nrng0: source=/dev/urandom\ncpu: host\nnuma0: cpus=0-1';
   const bound =
     'vga: virtio-gl\nserial0: /dev/ttyS0\nrng0: /dev/hwrng\ncpu: custom-a\nnuma0: cpus=0,hostnodes=1';

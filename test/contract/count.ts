@@ -2,7 +2,7 @@
 import { appendFileSync } from 'node:fs';
 import type { TestContext } from 'node:test';
 
-/** `line`: `588 replies parsed`. */
+/** `line`: `Client: parsed 588 recorded replies`. */
 export function count(t: TestContext, line: string): void {
   t.diagnostic(line);
   const file = process.env['PROXWARDEN_COUNTS'];

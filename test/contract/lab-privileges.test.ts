@@ -28,7 +28,7 @@ const RESTORE = { ostemplate: VOLID, restore: '1', storage: 'local' };
 
 const FIRST = '8/07-privileges-matrix';
 const SECOND = '8/07-privileges-matrix-2';
-/** The first matrix made these calls after the archive was gone; the second makes them again. */
+/** The first matrix made these calls after the archive was gone; the second repeats them. */
 const GONE = /^(GET content|(GET|PUT|DELETE) backup|GET vzdump)/;
 
 const ORDER: Readonly<Record<string, readonly string[]>> = {
@@ -139,7 +139,7 @@ function world(privileges: readonly string[], op: string): WorldSpec {
   };
 }
 
-/** The answer in the form of the matrices: the status line and, if a task was started, its error. */
+/** The response in the form of the matrices: the status line and, if a task was started, its error. */
 async function outcome(
   op: string,
   privileges: readonly string[],
@@ -185,7 +185,7 @@ function stillShows(response: LabResponse, missing: string): boolean {
   return entries.some((entry) => (id === undefined ? entry['vmid'] === 101 : entry['id'] === id));
 }
 
-test('the lab refuses what lacks a privilege as the genuine cluster did', async (context) => {
+test('the lab refuses calls with missing privileges as the real cluster did', async (context) => {
   let compared = 0;
   const unknown = new Set<string>();
   for (const file of [FIRST, SECOND])
@@ -197,7 +197,7 @@ test('the lab refuses what lacks a privilege as the genuine cluster did', async 
         unknown.add(op);
         continue;
       }
-      // Like the genuine tool, this removes the privileges one by one, in its order. A privilege that isn't needed stays
+      // Like the recording tool, this removes the privileges one by one, in its order. A privilege that isn't needed stays
       // removed.
       let left = ORDER[file] ?? [];
       const missed: string[] = [];
@@ -223,7 +223,7 @@ test('the lab refuses what lacks a privilege as the genuine cluster did', async 
     }
   count(
     context,
-    `${compared} refusals for want of a privilege equal; not compared: ${[...unknown].join('; ')}`,
+    `Lab: ${compared} permission errors match the real cluster (not compared: ${[...unknown].join('; ')})`,
   );
   assert.ok(compared > 50);
 });

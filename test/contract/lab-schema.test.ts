@@ -49,7 +49,7 @@ function tableWords(text: string): Map<string, string> {
   );
 }
 
-test('the lab’s description of its endpoints is PVE’s', (t) => {
+test('the lab’s endpoint parameters match PVE’s schema', (t) => {
   const schema = new Map(loadSchema().map((entry) => [`${entry.method} ${entry.path}`, entry]));
   const different: string[] = [];
   let compared = 0;
@@ -68,6 +68,6 @@ test('the lab’s description of its endpoints is PVE’s', (t) => {
           `${endpoint} ${name}: schema ${theirs.get(name) ?? '-'}, lab ${ours.get(name) ?? '-'}`,
         );
   }
-  count(t, `${compared} endpoints of the lab compared with the schema`);
+  count(t, `Lab: compared ${compared} endpoints with the API schema`);
   assert.deepEqual(different, []);
 });

@@ -1,4 +1,4 @@
-/** Removes values from an answer that differ in every run: times, process ids, sizes, digests, hardware addresses. */
+/** Removes values from a response that differ in every run: times, process ids, sizes, digests, hardware addresses. */
 export class Normaliser {
   readonly #genuineMacs = new Map<string, number>();
   readonly #labMacs = new Map<string, number>();

@@ -1,5 +1,5 @@
 /**
- * The recorded answers of genuine clusters: every request with its answer, in order. `8/` is from Proxmox VE 8.4.21, `9/` from
+ * The recorded responses of real clusters: every request with its response, in order. `8/` is from Proxmox VE 8.4.21, `9/` from
  * 9.1.10, and `pbs/` from 9.2.11 with a backup server (recordings/README.md).
  */
 import { readdirSync, readFileSync } from 'node:fs';
@@ -20,7 +20,7 @@ const Entry = z.object({
       auth: z.string().optional(),
     })
     .optional(),
-  /** The node that answered, and the token that was used, if it was not root's. */
+  /** The node that responded, and the token that was used, if it was not root's. */
   via: z.string().optional(),
   token: z.string().optional(),
   status: z.number().optional(),

@@ -1,4 +1,4 @@
-/** Recordings with dead or cut-off nodes, moved configs, locks and odd requests. */
+/** Recordings with failed or disconnected nodes, moved configs, locks and odd requests. */
 import type { Part } from './replay.ts';
 import {
   NOT_IN_LAB,
@@ -29,7 +29,7 @@ export const minority: Part = {
   },
   arrival: 'pve3',
   before: {
-    // The genuine node was cut off. For its own API, the death of both other nodes looks the same.
+    // The real node was cut off. For its own API, the failure of both other nodes looks the same.
     'noquorum: /version': async (replay) => {
       replay.lab.kill('pve1');
       replay.lab.kill('pve2');
@@ -38,8 +38,8 @@ export const minority: Part = {
   },
   skip: [
     ...NOT_IN_LAB,
-    [/shared\/content$/, 'lists archives of files that are not replayed here'],
-    [/cluster\/resources$/, 'the genuine list had the copies of files that are not replayed here'],
+    [/shared\/content$/, 'lists archives from recordings that are not replayed here'],
+    [/cluster\/resources$/, 'lists guests from recordings that are not replayed here'],
   ],
 };
 
@@ -73,8 +73,8 @@ export const locks: Part = {
   skip: [
     ...NOT_IN_LAB,
     [/kill(ed)? -9|killed -9/, 'a worker cannot be killed alone in the lab, only with its node'],
-    [/start with WARNINGS/, 'a container that a shell gave raw lxc lines'],
-    [/list of 401 backups/, 'lists archives of files that are not replayed here'],
+    [/start with WARNINGS/, 'raw lxc lines were added in a shell'],
+    [/list of 401 backups/, 'lists archives from recordings that are not replayed here'],
   ],
 };
 
@@ -111,10 +111,7 @@ export const orphans: Part = {
       await replay.pass(5);
     },
   },
-  skip: [
-    ...NOT_IN_LAB,
-    [/resources 104/, 'the genuine list had the copies of files that are not replayed here'],
-  ],
+  skip: [...NOT_IN_LAB, [/resources 104/, 'lists guests from recordings that are not replayed here']],
 };
 
 const HUNG_START = at('6B035722');
@@ -131,7 +128,7 @@ export const midBackup: Part = {
   },
   before: {
     '#1': (replay) => replay.lab.hang('pve3'),
-    // The node now carries out the requests that it got while it hung. The genuine node refused them, and so does the lab.
+    // The node now carries out the requests that it got while it hung. The real node refused them, and so does the lab.
     '#3': (replay) => replay.lab.unhang('pve3'),
     'slow vzdump 102 on pve2': (replay) => replay.does('POST', '/nodes/pve1/lxc/103/status/stop'),
     'pve2 died: task status poll via pve1': async (replay) => {
@@ -145,8 +142,8 @@ export const midBackup: Part = {
   },
   skip: [
     ...NOT_IN_LAB,
-    [/: pve(daemon|proxy) down/, 'one of a node’s two daemons that is stopped by shell'],
-    [/resources 102/, 'the genuine list had the copies of files that are not replayed here'],
+    [/: pve(daemon|proxy) down/, 'pveproxy or pvedaemon was stopped in a shell'],
+    [/resources 102/, 'lists guests from recordings that are not replayed here'],
   ],
 };
 
@@ -184,10 +181,10 @@ export const facts: Part = {
   },
   skip: [
     ...NOT_IN_LAB,
-    [/start with WARNINGS|statusfilter=warning/, 'warnings that a hook put there by shell'],
+    [/start with WARNINGS|statusfilter=warning/, 'warnings from a hook that was installed in a shell'],
     [
       /task log (default|start|limit|beyond)|unescaped UPID/,
-      'names a task of a file that is not replayed here',
+      'names a task from a recording that is not replayed here',
     ],
     [
       /slow vzdump|other vzdump|waiting vzdump|second vzdump/,
@@ -198,10 +195,10 @@ export const facts: Part = {
       'depends on how fast the disks of two containers are; tested in test/lab/vzdump.test.ts',
     ],
     [/: pending/, 'endpoint not in the lab: pending changes of a running container'],
-    [/unmounted|is_mountpoint/, 'lists the storage that a call has tried to make'],
+    [/unmounted|is_mountpoint/, 'lists a storage that a call tried to create'],
     [
       /permissions$|scoped: resources|list backups/,
-      'lists paths, copies and archives of files that are not replayed here',
+      'lists paths, copies and archives from recordings that are not replayed here',
     ],
   ],
 };

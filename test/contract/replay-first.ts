@@ -5,8 +5,7 @@
 import type { Part } from './replay.ts';
 import { at, CLUSTER, DEATH_WORLD, LOCAL, moveConfig, NOT_IN_LAB, SHARED } from './replay-world.ts';
 
-const BROKEN =
-  'that machine’s tools were still being mended: no qemu-img, then a container that stopped by itself';
+const BROKEN = 'the test node was not fully set up (no qemu-img, and a container that stopped unexpectedly)';
 
 export const firstContainer: Part = {
   files: ['8/01-create-start'],
@@ -54,7 +53,7 @@ export const partition: Part = {
     // The container had no config at that time, but its backup existed.
     '#0': (replay) => replay.does('DELETE', '/nodes/pve3/lxc/103'),
     '#9': async (replay) => {
-      // On the genuine node, the container had ended before the link was up again.
+      // On the real node, the container had ended before the link was up again.
       await replay.does('POST', '/nodes/pve3/lxc/103/status/stop');
       replay.lab.cut('pve3');
       await replay.pass(10);
@@ -67,10 +66,7 @@ export const partition: Part = {
   },
   skip: [
     ...NOT_IN_LAB,
-    [
-      /resources vm|pve1 lxc list|local content/,
-      'the genuine list had the copies of files that are not replayed here',
-    ],
+    [/resources vm|pve1 lxc list|local content/, 'lists guests from recordings that are not replayed here'],
     [/delete disk of still running/, 'that disk had been removed outside of the API'],
   ],
 };
@@ -87,7 +83,7 @@ export const quorumLost: Part = {
     tokens: [],
   },
   before: {
-    // For the API of the cut-off node, the death of both other nodes looks the same.
+    // For the API of the cut-off node, the failure of both other nodes looks the same.
     '#10': async (replay) => {
       await replay.pass(1);
       replay.lab.kill('pve1');

@@ -1,4 +1,4 @@
-/** Recordings about the HA manager: entries for a dead node's containers, the inert guard, and copies without a config under it. */
+/** Recordings about the HA manager: entries for a failed node's containers, the autostart block, and blocked copies without a config. */
 import type { Part } from './replay.ts';
 import { NOT_IN_LAB, CLUSTER, LOCAL, SHARED, at, bare, moveConfig } from './replay-world.ts';
 
@@ -22,15 +22,15 @@ export const guards: Part = {
   },
   skip: [
     ...NOT_IN_LAB,
-    [/ha (manager_)?status/, "the CRM's and LRM's own states in between are not simulated"],
+    [/ha (manager_)?status/, 'intermediate CRM and LRM states are not simulated'],
     [
       /: (A2|A3|B[: ]|B |T2|cleanup HA|GET deleted|DELETE again|pve3 |start=1|123|122|121|120|113|del$|del\/|moved 121|moved 122|restore 12)/,
-      'later runs of the HA experiments, with steps by shell between them',
+      'later HA experiments that depend on shell commands',
     ],
-    [/moved 111/, 'the genuine CRM spread the containers over both nodes; the lab moves them to the first'],
+    [/moved 111/, 'the real CRM spread the containers over both nodes; the lab moves them to the first'],
     [
       /^8\/18-ha-tombstone: 111 config/,
-      'the genuine CRM spread the containers over both nodes; the lab moves them to the first',
+      'the real CRM spread the containers over both nodes; the lab moves them to the first',
     ],
   ],
 };
@@ -77,14 +77,14 @@ export const guardedOrphans: Part = {
   },
   skip: [
     ...NOT_IN_LAB,
-    [/cleanup HA/, 'removes entries of files that are not replayed here'],
-    [/ha status/, "the CRM's and LRM's own states in between are not simulated"],
+    [/cleanup HA/, 'removes entries from recordings that are not replayed here'],
+    [/ha status/, 'intermediate CRM and LRM states are not simulated'],
     [/stopall|wakeonlan|Sys.PowerMgmt token/, 'endpoint not in the lab: node commands'],
-    [/netstat/, 'the genuine list had the copies of files that are not replayed here, and reboots by API'],
+    [/netstat/, 'depends on reboots by API and on guests from other recordings'],
     [
       /pve3 (lxc list|tasks since heal)|T6 (netstat|vz|stopall)|: start 115|pve3 lxc after return|D startall/,
-      'depends on a reboot by API, or on copies of files that are not replayed here',
+      'depends on a reboot by API, or on copies from recordings that are not replayed here',
     ],
-    [/DELETE purge|: E: 113|HA res 113/, 'about a container of a file that is not replayed here'],
+    [/DELETE purge|: E: 113|HA res 113/, 'about a container from a recording that is not replayed here'],
   ],
 };

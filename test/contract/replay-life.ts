@@ -57,13 +57,13 @@ export const lifecycle: Part = {
   skip: [
     ...NOT_IN_LAB,
     [/disabled storage/, 'the lab has no disabled storages'],
-    [/extract config from backup/, 'the archive was removed by a call that the lab has not (prunebackups)'],
+    [/extract config from backup/, 'the archive was removed by a call that the lab lacks (prunebackups)'],
     [
       /storage list|standalone storage|resources( type=storage)?$|resources vm|resources$/,
-      'lists the storages that stand in for those made by calls',
+      'lists storages that the lab has instead of those created by API',
     ],
     [/token (expired|of disabled user)/, 'the lab has no users that can expire'],
-    [/: token ok/, 'recorded before the token of the lab has its state'],
+    [/: token ok/, 'recorded before the token had the state that the lab starts with'],
   ],
 };
 
@@ -103,12 +103,12 @@ export const privileges: Part = {
     ...NOT_IN_LAB,
     [
       /permissions of other user|privsep=0 token permissions/,
-      'the lab has tokens only, no users behind them',
+      'the lab does not simulate the users that own tokens',
     ],
     [/user ACL: permissions/, 'lists paths of other tokens and users'],
     [
       /other users task|stop task|OTHER token|upid asked via wrong node/,
-      'names a task of a file that is not replayed here',
+      'names a task from a recording that is not replayed here',
     ],
   ],
 };

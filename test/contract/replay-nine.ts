@@ -62,7 +62,7 @@ export const WORLD = {
   ],
 } satisfies WorldSpec;
 
-export const CRM = "the CRM's and LRM's own states in between are not simulated";
+export const CRM = 'intermediate CRM and LRM states are not simulated';
 
 const NOT_THERE: Part['skip'] = [
   [
@@ -74,10 +74,10 @@ const NOT_THERE: Part['skip'] = [
   [/a shell\?|role with/, 'endpoint not in the lab: consoles, roles'],
 ];
 
-const OTHER_GUARDS = 'lists entries of files that are not replayed here';
+const OTHER_GUARDS = 'lists entries from recordings that are not replayed here';
 
-/** The genuine CRM spreads the services that it may move; the lab moves them to the first node. */
-const SPREAD = 'the genuine CRM spread the containers over both nodes; the lab moves them to the first';
+/** The real CRM spreads the services that it may move; the lab moves them to the first node. */
+const SPREAD = 'the real CRM spread the containers over both nodes; the lab moves them to the first';
 const SIMPLER = 'the lab’s HA rules are simpler';
 
 const DEATH = at('6B25A4FD');
@@ -163,8 +163,8 @@ export const newKeys9: Part = {
     ],
   },
   skip: [
-    [/create a privileged/, 'made from a template that the lab has not; it is there from the start'],
-    [/: backups \[pw\]/, 'lists archives of files that are not replayed here'],
+    [/create a privileged/, 'created from a template that the lab lacks; the guest exists from the start'],
+    [/: backups \[pw\]/, 'lists archives from recordings that are not replayed here'],
   ],
 };
 
@@ -178,7 +178,7 @@ export const dangers9: Part = {
   skip: [
     [
       /truncated|150 after that|bad archive/,
-      'an archive that a shell cut to half; 8/05 has one from the start',
+      'an archive that was truncated in a shell; 8/05 covers this case',
     ],
   ],
 };
@@ -237,7 +237,7 @@ export const cutAndHealed9: Part = {
   },
   skip: [
     ...NOT_THERE,
-    [/resource off/, 'removes entries of files that are not replayed here'],
+    [/resource off/, 'removes entries from recordings that are not replayed here'],
     [/before: guard off|s after the heal|its resource/, CRM],
   ],
 };

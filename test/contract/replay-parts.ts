@@ -28,7 +28,7 @@ import { lifecycle, privileges, restoreOptions, standalone } from './replay-life
 export const LEFT_OUT: Readonly<Record<string, string>> = {
   '8/07-privileges-matrix': 'a table of results, compared in lab-privileges.test.ts',
   '8/07-privileges-matrix-2': 'a table of results, compared in lab-privileges.test.ts',
-  '8/17-isolated-boot': 'a shell step or a timeline, no request',
+  '8/17-isolated-boot': 'a shell command or timeline, not an API request',
   '9/09-guard-and-partition': CRM,
   '9/11-active-lrm-partition-watchdog-reset': CRM,
   '9/12-unmigrated-ha-groups-and-storage-fence': 'a cluster whose HA groups were not migrated yet',
@@ -40,9 +40,9 @@ export const LEFT_OUT: Readonly<Record<string, string>> = {
   '9/25-wakeonlan-vzdump-defaults-options':
     'endpoint not in the lab: wakeonlan, cluster options, vzdump defaults',
   '9/26-drill-harm-tokens-node-death': 'endpoint not in the lab: pools',
-  '9/28-drill-real-distributions-link-down': 'images of distributions that the lab has not',
-  'pbs/06-verification': 'the jobs that began it are the backup server’s own',
-  '8/18-warm-standby': 'the requests that began it were not recorded, only their results',
+  '9/28-drill-real-distributions-link-down': 'distribution images that the lab lacks',
+  'pbs/06-verification': 'depends on jobs that the backup server started',
+  '8/18-warm-standby': 'only the results were recorded, not the requests',
 };
 
 /** All replayed parts. */

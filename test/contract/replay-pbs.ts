@@ -1,4 +1,4 @@
-/** Recordings with a genuine Proxmox Backup Server (4.2.1) and Proxmox VE 9.2.11. */
+/** Recordings with a real Proxmox Backup Server (4.2.1) and Proxmox VE 9.2.11. */
 import type { BackupSpec, StorageSpec, WorldSpec } from '../../lib/lab/spec.ts';
 import type { Part, Replay } from './replay.ts';
 import { at, container, ROOT } from './replay-world.ts';
@@ -62,7 +62,7 @@ function becomes(word: string, storage = 'pbs') {
 const NOT_THERE: Part['skip'] = [
   [/prunebackups/, 'endpoint not in the lab: prunebackups'],
   [/storage config|key is taken away|storage gets a key/, 'endpoint not in the lab: changing storages'],
-  [/resources$/, 'a storage that the cluster has just got has no status yet'],
+  [/resources$/, 'a newly added storage has no status yet'],
 ];
 
 const BASICS = at('6B2C75E4');
@@ -102,7 +102,7 @@ export const pbsBrokenOff: Part = {
   },
   skip: [
     ...NOT_THERE,
-    [/restore, then: |the same restore, after/, 'the server went away at a moment that was not recorded'],
+    [/restore, then: |the same restore, after/, 'the time of the server’s failure was not recorded'],
   ],
 };
 
@@ -139,7 +139,7 @@ export const pbsMaintenance: Part = {
       becomes('offline')(replay);
     },
   },
-  skip: [...NOT_THERE, [/content$/, 'lists backups that were verified in recordings that are left out']],
+  skip: [...NOT_THERE, [/content$/, 'lists backups that were verified in skipped recordings']],
 };
 
 const RIGHTS = at('6B2C7BDB');
@@ -194,5 +194,5 @@ export const pbsUnderWay: Part = {
     throughputMiB: 5,
     containers: [{ ...ct(130, 'pve1', 'big', 512), running: false }],
   },
-  skip: [...NOT_THERE, [/content/, 'lists a backup that was verified in recordings that are left out']],
+  skip: [...NOT_THERE, [/content/, 'lists a backup that was verified in skipped recordings']],
 };

@@ -23,13 +23,13 @@ const REPLICATE = 'Audit Allocate Clone Replicate PowerMgmt Config.Disk Config.N
   ' ',
 );
 
-const BY_ROOT = 'storages, volumes and snapshots that only root manages, and ProxWarden never does';
+const BY_ROOT = 'root-only storage, volume and snapshot calls that ProxWarden never makes';
 const REPLICATION = 'replication runs and replicas: ProxWarden only lists the jobs';
 const COMPRESSION = 'ZFS compression, which the lab does not simulate';
 const BUSY = 'a volume that a stray process keeps busy, which the lab does not simulate';
 const CHANGED_JOBS = 'replication jobs that calls outside the lab have changed';
 const CUT_LOG = 'a log that was recorded only in part';
-const TAR_ERRORS = 'names each file that tar could not write; the exit status is compared';
+const TAR_ERRORS = 'lists each file that tar could not write; only the exit status is compared';
 
 /** Epoch seconds of a time on the day of the recordings. */
 function timeOf(time: string): number {

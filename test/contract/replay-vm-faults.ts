@@ -1,4 +1,4 @@
-/** Recordings of virtual machines whose node dies or is cut off, whose workers end early, or that ignore orders. */
+/** Recordings of virtual machines whose node fails or is disconnected, whose workers end early, or that ignore commands. */
 import { CRM } from './replay-nine.ts';
 import type { Part } from './replay.ts';
 import {

@@ -36,11 +36,11 @@ export function vm(vmid: number, node: string, more: Partial<VmSpec> = {}): VmSp
   };
 }
 
-export const SPECIAL = 'a VM that a shell had put together';
-export const CLEANED = 'depends on how soon that machine cleaned up behind a VM';
-export const MACHINE = 'that machine had no USB, TPM or KVM';
-export const MADE = 'made with a disk that a shell had put there; it is there from the start';
-export const NOT_KILLED = 'a worker that was to be killed, and was not; 14 has one that was';
+export const SPECIAL = 'a VM that was assembled in a shell';
+export const CLEANED = 'depends on how fast the test node cleaned up after a VM';
+export const MACHINE = 'the test node had no USB, TPM or KVM';
+export const MADE = 'created with a disk that was added in a shell; the VM exists from the start';
+export const NOT_KILLED = 'an attempt to kill a worker failed; recording 14 covers this case';
 
 /** The token's own privileges, which the shell steps of a part change. */
 export type Rights = Record<string, readonly string[]>;
@@ -136,7 +136,7 @@ export function paced(file: string, start: number): NonNullable<Part['before']> 
   );
 }
 
-/** A backup that began at that time. */
+/** A backup that started at that time. */
 export function saved(start: number, vmid: number, time: string, more: Partial<BackupSpec> = {}): BackupSpec {
   return { vmid, storage: 'nas', ageSeconds: start - Date.parse(time) / 1000, ...more };
 }

@@ -28,7 +28,7 @@ export const vmBasics: Part = {
   auth,
   skip: [
     [/create VM/, MADE],
-    [/cluster\/resources/, 'the genuine third node had not told of its new VM yet'],
+    [/cluster\/resources/, 'the third node had not reported its new VM yet'],
     [/start 201/, MACHINE],
   ],
 };
@@ -75,11 +75,14 @@ export const vmRestores: Part = {
     '[T+150.9s] 202 after kill -9 of its process': ({ lab }) => lab.crash(202),
   },
   skip: [
-    [/: .*backups$/, 'lists archives that a shell made later'],
-    [/random bytes, force: task\/log/, 'bytes that are no archive, where the lab has a cut one'],
+    [/: .*backups$/, 'lists archives that were created later in a shell'],
+    [
+      /random bytes, force: task\/log/,
+      'random bytes as an archive; the lab simulates only truncated archives',
+    ],
     [/start 904/, MACHINE],
-    [/shutdown with an agent/, 'a guest that did not obey its own agent'],
-    [/of a hung (agent|guest)/, 'an agent that a shell stopped in mid-run'],
+    [/shutdown with an agent/, 'a guest that ignored its agent’s shutdown request'],
+    [/of a hung (agent|guest)/, 'an agent that was stopped in a shell during the call'],
     [/-crash: (stop|start 202 again): /, CLEANED],
   ],
 };
@@ -111,7 +114,7 @@ export const vmRights: Part = {
   }),
   auth,
   before: shells(CHANGED, GRANTS),
-  skip: [[/vzdump: task\/log/, 'since 9.2 a job says that it begins before its rights are looked at']],
+  skip: [[/vzdump: task\/log/, 'since 9.2 a job logs its start before privileges are checked']],
 };
 
 /** VM 210, whose disks were created by a shell. */
@@ -140,7 +143,7 @@ export const vmDevices: Part = {
   world: world(rightsOf(VMS), {
     vms: [
       copyOf201(901, 'pve2'),
-      // The ISO lies on the VM's node.
+      // The ISO is on the VM's node.
       vm(211, 'pve1', { config: { ide2: 'local:iso/tiny.iso,media=cdrom' } }),
       vm(210, 'pve1', {
         ...BARE,

@@ -24,7 +24,7 @@ function backupAt(start: number): Pick<WorldSpec, 'backups'> {
   return { backups: [{ vmid: 102, storage: 'nas', ageSeconds: start - BACKED_UP }] };
 }
 
-const THIRD = 'lists a container of the third node, which had just been taken out';
+const THIRD = 'lists a container of the third node, which had just been removed';
 
 export const twoNodes9: Part = {
   files: ['9/22-two-nodes-pvecm-expected'],

@@ -19,7 +19,7 @@ export interface Part {
   readonly world: WorldSpec;
   /** When the lab starts, in epoch seconds. */
   readonly start: number;
-  /** Events on the genuine cluster outside of the API, by the entry before which they happened: its name or `#index`. */
+  /** Events on the real cluster outside of the API, by the entry before which they happened: its name or `#index`. */
   readonly before?: Readonly<Record<string, (replay: Replay) => Promise<void> | void>>;
   /** Entries that can't be replayed, each with the reason. The pattern matches `file: name` or `file#index`. */
   readonly skip: readonly (readonly [pattern: RegExp, reason: string])[];
@@ -29,14 +29,14 @@ export interface Part {
   readonly names?: Readonly<Record<string, string>>;
   /** The node that gets the calls. Default pve1. */
   readonly arrival?: string;
-  /** How much faster than normal the lab runs. Default 10: it does no harm if the lab takes longer than the genuine cluster. */
+  /** How much faster than normal the lab runs. Default 10: it does no harm if the lab takes longer than the real cluster. */
   readonly speed?: number;
 }
 
 export interface Outcome {
   readonly where: string;
   readonly result: 'equal' | 'different' | 'skipped';
-  /** The reason for skipping it, or both answers. */
+  /** The reason for skipping it, or both responses. */
   readonly detail: string;
 }
 
@@ -46,7 +46,7 @@ const SPEED = 10;
 const TICKET_MS = 3_600_000 / SPEED;
 export const TICKET = 'ticket root@pam';
 const LoggedIn = z.object({ data: z.object({ ticket: z.string(), CSRFPreventionToken: z.string() }) });
-/** The guest agent's answer to `exec`. */
+/** The guest agent's response to `exec`. */
 const Started = z.object({ data: z.strictObject({ pid: z.number() }) });
 /** Headers of entries that test bad headers, which were not recorded. */
 const SPOILT: Readonly<Record<string, Readonly<Record<string, string>>>> = {
@@ -65,7 +65,7 @@ export class Replay {
   #headers: Record<string, string> = {};
   #loggedInAt = -Infinity;
   readonly #speed: number;
-  /** The lab's /etc/pve, where a part repeats the changes that a shell made on a genuine node. */
+  /** The lab's /etc/pve, where a part repeats the changes that a shell made on a real node. */
   readonly configDir = mkdtempSync(join(tmpdir(), 'replay-'));
 
   constructor(part: Part) {
@@ -116,13 +116,14 @@ export class Replay {
     const where = `${file}: ${entry.name}`;
     await this.part.before?.[entry.name]?.(this);
     await this.part.before?.[`#${index}`]?.(this);
-    if (entry.request === undefined) return this.#skip(where, 'a shell step or a timeline, no request');
+    if (entry.request === undefined)
+      return this.#skip(where, 'a shell command or timeline, not an API request');
     const reason = this.part.skip.find(
       ([pattern]) => pattern.test(where) || pattern.test(`${file}#${index}`),
     )?.[1];
     if (reason !== undefined) return this.#skip(where, reason);
     if (/\/status-poll-\d+$/.test(entry.name))
-      return this.#skip(where, 'a poll of a running task: chance decides what it sees');
+      return this.#skip(where, 'a poll of a running task, whose result depends on timing');
     await this.#catchUp(entry);
     let answer = await this.#send(file, entry);
     // A recorded final status comes from the poll after the task's end.
@@ -135,7 +136,7 @@ export class Replay {
       answer = await this.#send(file, entry);
     }
     this.#learn(entry, answer);
-    const expected = this.#normal.genuine({
+    const expected = this.#normal.real({
       status: entry.status,
       statusText: entry.statusText,
       // Recordings have the body in two notations.
@@ -150,7 +151,7 @@ export class Replay {
     this.outcomes.push({
       where,
       result: equal ? 'equal' : 'different',
-      detail: equal ? '' : `\n  genuine ${expected}\n  lab     ${actual}`,
+      detail: equal ? '' : `\n  real ${expected}\n  lab  ${actual}`,
     });
   }
 
@@ -206,9 +207,9 @@ export class Replay {
 
   /** Remembers which tasks and archives of the lab correspond to which recorded ones. */
   #learn(entry: Entry, answer: LabResponse): void {
-    const genuine = upidIn(entry.body);
+    const real = upidIn(entry.body);
     const ours = upidIn(bodyOf(answer));
-    if (genuine !== null && ours !== null) this.#names.set(genuine, ours);
+    if (real !== null && ours !== null) this.#names.set(real, ours);
     const archives = (body: unknown): string[] =>
       [
         ...(JSON.stringify(body) ?? '').matchAll(

@@ -1,5 +1,5 @@
 /**
- * Lists every error text of the recordings, from calls and tasks, with the sentence that a person gets for it, in
+ * Lists every error text of the recordings, from calls and tasks, with the message that the user gets for it, in
  * sentences.txt. Read the changed lines there whenever it changes (`RECORD=1 npm test -- sentences`).
  */
 import assert from 'node:assert/strict';
@@ -60,7 +60,7 @@ async function sentenceOfTask(log: readonly string[], exitstatus: string): Promi
   }
 }
 
-test('every recorded error text is one sentence that says what to do', async (t) => {
+test('every recorded error produces a one-line message that says what to do', async (t) => {
   const all = replies();
   const errors = distinct(
     all.filter(({ status }) => status >= 400),
@@ -89,6 +89,9 @@ test('every recorded error text is one sentence that says what to do', async (t)
   const text = `${lines.join('\n').replaceAll('http://127.0.0.1', 'https://pve1')}\n`;
   if (process.env['RECORD'] === '1') writeFileSync(FILE, text);
   assert.equal(text, readFileSync(FILE, 'utf8'));
-  count(t, `${errors.length} different errors and ${tasks.length} failed tasks, each with its sentence`);
+  count(
+    t,
+    `Client: checked the messages for ${errors.length} distinct errors and ${tasks.length} failed tasks`,
+  );
   assert(errors.length > 70 && tasks.length > 15);
 });

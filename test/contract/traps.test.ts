@@ -1,4 +1,4 @@
-/** Checks the traps of Proxmox VE by name: answers that look like a success and are none, and data that looks like other data. */
+/** Checks the known pitfalls of Proxmox VE: responses that only look like a success, and data that looks like other data. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { PveError } from '../../lib/util/errors.ts';
@@ -22,7 +22,7 @@ function inLab(t: TestContext, world: WorldSpec = WORLD): { api: PveApi; bench: 
   return { api, bench };
 }
 
-/** Returns how a task ended after PVE had answered with 200 and a UPID. */
+/** Returns how a task ended after PVE had responded with 200 and a UPID. */
 async function endOf({ api, bench }: ReturnType<typeof inLab>, started: Promise<string>): Promise<PveError> {
   const upid = await bench.clock.run(started);
   assert.match(upid, /^UPID:/);
@@ -32,7 +32,7 @@ async function endOf({ api, bench }: ReturnType<typeof inLab>, started: Promise<
   return error;
 }
 
-test('vzdump asked of the wrong node: 200 and "OK", and no backup', async (t) => {
+test('a vzdump on the wrong node is an error, although PVE responds with 200 and "OK"', async (t) => {
   const { api, bench } = inLab(t);
   const asked = api.vzdump('pve2', { vmid: 101, storage: 'nas', mode: 'snapshot', notes: '' });
   const error: unknown = await bench.clock.run(asked.catch((reason: unknown) => reason));
@@ -41,14 +41,14 @@ test('vzdump asked of the wrong node: 200 and "OK", and no backup', async (t) =>
   assert.match(error.message, /made no backup: it is not on that node/);
 });
 
-test('start on the wrong node: 200 and a UPID, then the task fails', async (t) => {
+test('a start on the wrong node returns a UPID, then its task fails', async (t) => {
   const lab = inLab(t);
   const error = await endOf(lab, lab.api.start('pve2', 101));
   assert.equal(error.outcome, 'refused');
   assert.match(error.message, /there is no container 101 on pve2/);
 });
 
-test('a restore from an archive that is gone: 200 and a UPID, then the task fails', async (t) => {
+test('a restore from a missing archive returns a UPID, then its task fails', async (t) => {
   const lab = inLab(t);
   const volid = 'nas:backup/vzdump-lxc-101-2020_01_01-00_00_00.tar.zst';
   const error = await endOf(
@@ -58,7 +58,7 @@ test('a restore from an archive that is gone: 200 and a UPID, then the task fail
   assert.match(error.message, /that backup is gone from its storage/);
 });
 
-test('a lock that only shows in the task: 200 and a UPID, then the task fails', async (t) => {
+test('a start of a locked guest returns a UPID, then its task fails', async (t) => {
   const lab = inLab(t, {
     ...WORLD,
     containers: [{ vmid: 101, node: 'pve1', hostname: 'dns', config: { lock: 'backup' } }],
@@ -68,7 +68,7 @@ test('a lock that only shows in the task: 200 and a UPID, then the task fails', 
   assert.match(error.message, /it is locked: .*\(CT is locked \(backup\)\) — .*`pct unlock 101`/);
 });
 
-test('job errors: the guest’s own line, never the job’s', async (t) => {
+test('a failed backup reports the guest’s error instead of "job errors"', async (t) => {
   const lab = inLab(t);
   lab.bench.lab.fill('nas');
   const error = await endOf(
@@ -79,7 +79,7 @@ test('job errors: the guest’s own line, never the job’s', async (t) => {
   assert.match(error.message, /no space left on device/);
 });
 
-test('numbers as strings, strings as numbers: each is what its field is', async (t) => {
+test('converts numbers and strings to the type of their field', async (t) => {
   const server = await serve((request, response) => {
     const path = (request.url ?? '').replace('/api2/json', '').split('?')[0] ?? '';
     const replies: Record<string, unknown> = {
@@ -143,7 +143,7 @@ test('numbers as strings, strings as numbers: each is what its field is', async 
   );
 });
 
-test('a vmid that is no number is no vmid', async (t) => {
+test('rejects a vmid that is not a number', async (t) => {
   for (const vmid of ['1e3', '0x65', '101 ', '', true, null, [101]]) {
     const server = await serve((_, response) => json(response, [{ vmid }]));
     const api = client([server.endpoint]);
@@ -155,7 +155,7 @@ test('a vmid that is no number is no vmid', async (t) => {
   }
 });
 
-test('`pvecm expected 1`: /cluster/status denies the quorum, and the node can be written to', async (t) => {
+test('detects quorum after `pvecm expected 1`, although /cluster/status denies it', async (t) => {
   const { api, bench } = inLab(t, {
     ...WORLD,
     pve: 9,
@@ -173,7 +173,7 @@ test('`pvecm expected 1`: /cluster/status denies the quorum, and the node can be
   assert.equal(await quorate(), true);
 });
 
-test('HTML, line breaks and every script in notes and descriptions come through as they are', async (t) => {
+test('HTML, line breaks and Unicode in notes and descriptions are preserved', async (t) => {
   const lab = inLab(t);
   const text = '<img src=x onerror=alert(1)> "ünïcödé" 日本語 \u{1F4A5} 100 % #1\nsecond line: a=b;c';
   await lab.bench.clock.run(lab.api.setConfig('pve1', 101, { description: text }));

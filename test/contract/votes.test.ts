@@ -1,6 +1,6 @@
 /**
- * Checks who has quorum, second by second: a lab gets the same treatment as the genuine clusters of two nodes, and must return
- * the same answer each time that corosync was asked for its votes.
+ * Checks who has quorum, second by second: a lab gets the same treatment as the real clusters of two nodes, and must return
+ * the same result each time that corosync was asked for its votes.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -28,7 +28,7 @@ const QDEVICE = '9/29-qdevice';
 const device = { qdevice: { host: '10.199.9.1' } };
 
 const STORIES: Readonly<Record<string, Story>> = {
-  'one dies, `pvecm expected 1`, the other boots without its link': {
+  'one node fails, `pvecm expected 1`, the other boots without its link': {
     file: TWO_NODES,
     entries: [0, 20],
     done: {
@@ -63,7 +63,7 @@ const STORIES: Readonly<Record<string, Story>> = {
       79: (lab) => lab.revive('pve2'),
     },
   },
-  'a QDevice, and nodes that die': {
+  'nodes fail in a cluster with a QDevice': {
     file: QDEVICE,
     entries: [13, 65],
     world: device,
@@ -88,7 +88,7 @@ const STORIES: Readonly<Record<string, Story>> = {
       64: (lab) => lab.revive('pve2'),
     },
   },
-  'a QDevice and a node are gone together': {
+  'the QDevice and a node fail together': {
     file: QDEVICE,
     entries: [71, 75],
     world: device,
@@ -103,7 +103,7 @@ const STORIES: Readonly<Record<string, Story>> = {
 };
 
 for (const [name, { file, entries, world, done }] of Object.entries(STORIES))
-  test(`votes as the genuine cluster counted them: ${name}`, async (t) => {
+  test(`the lab counts votes as the real cluster did: ${name}`, async (t) => {
     const clock = new VirtualClock();
     const lab = new Lab({
       clock,
@@ -134,7 +134,7 @@ for (const [name, { file, entries, world, done }] of Object.entries(STORIES))
     assert.deepEqual(different, []);
   });
 
-test('after `pvecm expected 1` /cluster/status denies the quorum, and the HA manager tells of it', async () => {
+test('after `pvecm expected 1`, /cluster/status reports no quorum but the HA manager does', async () => {
   const bench = new Bench({
     world: { ...WORLD, nodes: WORLD.nodes.slice(0, 2), containers: [], backups: [] },
   });

@@ -48,7 +48,7 @@ const PRINTED: readonly (readonly [what: string, code: string])[] = [
   ['as bytes', 'print(Buffer.from(secret))'],
 ];
 
-test('found: whatever is printed, in any of its forms', (t) => {
+test('detects a printed secret in every encoding', (t) => {
   // Each leak in a stream is reported once. The process prints them one by one, each with a name before it.
   const code = PRINTED.map(
     ([what, one]) => `print(${JSON.stringify(`${'-'.repeat(80)}${what} `)});\n${one};`,
@@ -66,7 +66,7 @@ test('found: whatever is printed, in any of its forms', (t) => {
   assert.equal(lines.length, PRINTED.length, lines.join('\n'));
 });
 
-test('found: files, however they are written, and arguments of programs', (t) => {
+test('detects a secret in written files and in program arguments', (t) => {
   const found = reported(
     t,
     `
@@ -90,18 +90,18 @@ test('found: files, however they are written, and arguments of programs', (t) =>
   ]);
 });
 
-test('found: the environment of a command’s child; not that of the command itself', (t) => {
+test('detects a secret in the environment of the command’s child, but not of the command itself', (t) => {
   const code = 'spawnSync("true", [], { env: { PATH: process.env.PATH, P: secret } })';
   assert.deepEqual(reported(t, code, 'proxwarden.js'), ['environment of true']);
   assert.deepEqual(reported(t, code), []);
 });
 
-test('found: what a command prints that was started as the end-to-end tests start it', (t) => {
+test('detects a secret printed by a command that is started as in the end-to-end tests', (t) => {
   const code = `spawnSync(process.execPath, [${JSON.stringify(COMMAND)}, secret]);`;
   assert.deepEqual(reported(t, code), ['argument of node', 'stderr']);
 });
 
-test('not found: what holds no secret, and files that are there for one', (t) => {
+test('ignores text without a secret, and files that are meant to contain one', (t) => {
   assert.deepEqual(
     reported(
       t,
@@ -111,7 +111,7 @@ test('not found: what holds no secret, and files that are there for one', (t) =>
   );
 });
 
-test('the secrets of tests hold the mark', (t) => {
+test('test secrets contain the marker', (t) => {
   const code = [password(), tokenSecret(7)].map((secret, index) => {
     const pieces = [secret.slice(0, -6), secret.slice(-6)].map((piece) => JSON.stringify(piece));
     return `fs.writeFileSync('${index}', ${pieces.join(' + ')});`;
@@ -119,7 +119,7 @@ test('the secrets of tests hold the mark', (t) => {
   assert.deepEqual(reported(t, code.join('\n')), ['file 0', 'file 1']);
 });
 
-test('a leak fails the run of all tests, though each of them passes', () => {
+test('a leak fails the test run even if every test passes', () => {
   const run = (env: Record<string, string>): { status: number | null; stderr: string } =>
     spawnSync(process.execPath, ['scripts/dev/run.mjs', 'scripts/dev/test.ts', 'dev/leaky'], {
       env: { PATH: process.env['PATH'], PROXWARDEN_SKIP_BUILD: '1', ...env },

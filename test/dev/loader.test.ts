@@ -42,7 +42,7 @@ function eachCache(dist: string, change: (bytes: Buffer) => Buffer): void {
   }
 }
 
-test('every file that a run loads comes with its cache', (t) => {
+test('every script that a run loads has a valid cache', (t) => {
   const { version, taken, scripts } = loaded(copyOfDist(t));
   assert.match(version, /^\d+\.\d+\.\d+$/);
   assert.ok(scripts > 0);
@@ -68,7 +68,7 @@ test('a damaged cache is not used, wherever the damage is', (t) => {
   assert.deepEqual(loaded(dist), { ...whole, taken: 0 }, 'empty');
 });
 
-test('the cache of another build of Node is not used, though it has the same V8: it would crash', (t) => {
+test('the cache of another Node build with the same V8 is not used, because it would crash', (t) => {
   const dist = copyOfDist(t);
   const v8 = `{ ...process.versions, v8: process.versions.v8.replace(/\\d+$/, '1') }`;
   const other = `Object.defineProperty(process, 'versions', { value: ${v8} });`;
@@ -76,7 +76,7 @@ test('the cache of another build of Node is not used, though it has the same V8:
   assert.equal(loaded(dist, "Object.defineProperty(process, 'arch', { value: 'other' });").taken, 0);
 });
 
-test('a chunk that was changed is not run as it was, though as long', (t) => {
+test('a changed chunk of the same length does not run from the stale cache', (t) => {
   const dist = copyOfDist(t);
   const { version } = loaded(dist);
   const other = version.replace(/\d+$/, '7');
@@ -92,7 +92,7 @@ test('a chunk that was changed is not run as it was, though as long', (t) => {
   assert.equal(loaded(dist).version, other);
 });
 
-test('caches are not needed', (t) => {
+test('the command runs without caches', (t) => {
   const dist = copyOfDist(t);
   const { version } = loaded(dist);
   for (const name of readdirSync(dist).filter((each) => each.endsWith('.cache'))) rmSync(join(dist, name));
@@ -104,7 +104,7 @@ test('caches are not needed', (t) => {
   assert.equal(run.stdout.trim(), version);
 });
 
-test('chunks are strict, as the modules that they are made of', () => {
+test('chunks run in strict mode, like their source modules', () => {
   for (const name of readdirSync('dist').filter((each) => each.endsWith('.js') && each !== 'proxwarden.js')) {
     const functions: unknown = runInNewContext(readFileSync(join('dist', name), 'utf8'));
     assert.ok(typeof functions === 'object' && functions !== null, name);

@@ -1,6 +1,6 @@
 /**
- * Tests the guard that keeps tests on loopback (scripts/dev/preload/loopback.ts). Here 127.0.0.99, with a server of this test's
- * own, and the name localhost count as beyond: if the guard failed, nothing would leave this machine either.
+ * Tests the guard that keeps tests on loopback (scripts/dev/preload/loopback.ts). Here 127.0.0.99, where this test runs a
+ * server, and the name localhost count as external, so nothing would leave this machine even if the guard failed.
  */
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
@@ -58,7 +58,7 @@ const WAYS: readonly (readonly [way: string, code: string, fails: string, noted:
     'connection to',
   ],
   [
-    'a name with a look-up of its own',
+    'a name with a custom lookup',
     'ended(net.connect({ host: "x.invalid", port, lookup: (_n, o, then) => o.all ? then(null, [{ address: host, family: 4 }]) : then(null, host, 4) }))',
     'ENETUNREACH',
     'connection to',
@@ -85,7 +85,7 @@ const WAYS: readonly (readonly [way: string, code: string, fails: string, noted:
 ];
 
 for (const [way, code, fails, noted] of WAYS)
-  test(`beyond loopback, by ${way}: refused, noted, and nothing arrives`, async (t) => {
+  test(`the guard blocks and records external access through ${way}`, async (t) => {
     const { port, reached } = await servers(t);
     const notes = join(tempFolder(t), 'notes');
     const script = `${SETUP}console.log(await ${code}); process.exit();`;
@@ -102,7 +102,7 @@ for (const [way, code, fails, noted] of WAYS)
     assert.equal(reached(), 0);
   });
 
-test('what tries it fails the run of all tests, though each of them passes', () => {
+test('an attempt at external access fails the test run even if every test passes', () => {
   const { status, stderr } = spawnSync(
     process.execPath,
     ['scripts/dev/run.mjs', 'scripts/dev/test.ts', 'dev/leaky'],

@@ -11,7 +11,7 @@ const WAYS = {
   'a timer': "setTimeout(() => { throw new Error('left behind'); })",
 };
 for (const [way, text] of Object.entries(WAYS))
-  test(`what ${way} leaves behind fails the file, and is told`, (t) => {
+  test(`an unhandled error from ${way} is reported and fails the file`, (t) => {
     const folder = scratchFolder('promises');
     t.after(() => rmSync(folder, { recursive: true }));
     const file = join(folder, 'one.mjs');
@@ -25,7 +25,7 @@ for (const [way, text] of Object.entries(WAYS))
     assert.match(stdout, /left behind/);
   });
 
-test('the tests of a `describe` belong to it, and what is closed after them lets the file end', (t) => {
+test('a `describe` contains its tests, and the file exits after its `after` hook', (t) => {
   const folder = scratchFolder('promises');
   t.after(() => rmSync(folder, { recursive: true }));
   const file = join(folder, 'one.mjs');

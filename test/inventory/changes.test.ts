@@ -21,7 +21,7 @@ containers:
   old: { vmid: 103, mode: observe, checks: [tcp: "10.0.0.90:80"] }
 `;
 
-/** The changes that are found after the text (and the program) is edited. The two folders are in different places. */
+/** The changes that are found after the text (and the program) is edited. The two directories are in different places. */
 function changes(t: TestContext, edit: (yaml: string) => string, program = '#!/bin/sh\n'): InventoryChange[] {
   const before = folder(t, { 'a.yaml': HOME, 'ca.pem': '', 'hooks/check': '#!/bin/sh\n' });
   const after = folder(t, { 'a.yaml': HOME, 'ca.pem': '', 'hooks/check': program });
@@ -38,7 +38,7 @@ const brief = (list: readonly InventoryChange[]): string[] =>
     [kind, subject, text, ...risks, ...details].join(' | '),
   );
 
-test('nothing changes by another checkout, comments, or the order of keys', (t) => {
+test('another checkout, comments and key order do not count as changes', (t) => {
   const other = changes(
     t,
     (yaml) => `# a comment\n${yaml.replace('{ vmid: 102, checks', '{ priority: 100, vmid: 102, checks')}`,
@@ -47,7 +47,7 @@ test('nothing changes by another checkout, comments, or the order of keys', (t) 
   assert.equal(changesSummary(other), 'no protection changes');
 });
 
-test('who loses protection comes first, and every setting that differs is there', (t) => {
+test('lists guests that lose protection first, with every changed setting', (t) => {
   const list = changes(t, (yaml) =>
     yaml
       .replace('dns: { vmid: 101,', 'dns: { vmid: 101, failureThreshold: 5, nodes: [pve3, pve2],')
@@ -63,7 +63,7 @@ test('who loses protection comes first, and every setting that differs is there'
   assert.equal(changesSummary(list), '2 lose protection, 1 gains it, 1 keeps it with other settings');
 });
 
-test('what is the same for several is said once, what got weaker first', (t) => {
+test('groups identical changes, and lists weakened protection first', (t) => {
   const more = Array.from(
     { length: 8 },
     (_, n) => `  app${n}: { vmid: 11${n}, checks: [tcp: "10.0.0.80:80"] }\n`,
@@ -92,7 +92,7 @@ test('what is the same for several is said once, what got weaker first', (t) => 
   ]);
 });
 
-test('what gives up safety, moves the token, or runs something new is pointed at', (t) => {
+test('flags changes that reduce safety, send the token elsewhere or run a new program', (t) => {
   const list = changes(
     t,
     (yaml) =>
@@ -116,7 +116,7 @@ test('what gives up safety, moves the token, or runs something new is pointed at
   );
 });
 
-test('in a comment nothing of the inventory becomes markup or a mention', () => {
+test('inventory text cannot become markup or a mention in a comment', () => {
   const nasty: InventoryChange = {
     kind: 'everything',
     subject: 'program hooks/`</details><img src=x> @everyone',
@@ -134,7 +134,7 @@ test('in a comment nothing of the inventory becomes markup or a mention', () => 
   assert.ok(changesText([nasty]).every((line) => !line.includes('\n')));
 });
 
-test('a program that only the runner knows is fingerprinted by its full path', (t) => {
+test('the digest of a program changes with its content', (t) => {
   const dir = folder(t, { 'a.yaml': HOME, 'ca.pem': '', 'hooks/check': '#!/bin/sh\n' });
   const before = programDigests(loadInventory(dir));
   assert.deepEqual(Object.keys(before), ['hooks/check']);

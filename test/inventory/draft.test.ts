@@ -80,7 +80,7 @@ function load(text: string): Inventory {
   return loadInventory(dir, { env: {} });
 }
 
-test('any cluster gives a file that loads, with every container in it or named as left out', () => {
+test('any cluster produces a valid file that includes each guest or lists it as omitted', () => {
   fc.assert(
     fc.property(worlds, fc.array(word, { maxLength: 2 }), (world, taken) => {
       const text = textOf(world, taken);
@@ -88,7 +88,7 @@ test('any cluster gives a file that loads, with every container in it or named a
       assert.doesNotMatch(
         text,
         /[^\n\u0020-\u007E\u00A0-\uFFFF]|\u202E|\u2028/,
-        'something that a terminal obeys',
+        'the file contains a terminal control character',
       );
       const inventory = load(text);
       const guests = Object.values(inventory.guests);
@@ -102,13 +102,13 @@ test('any cluster gives a file that loads, with every container in it or named a
         assert.equal(guest.failover.auto, false);
         assert.ok(!taken.includes(guest.name), guest.name);
       }
-      assert.equal(textOf(world, taken), text, 'the same cluster, the same file');
+      assert.equal(textOf(world, taken), text, 'the same cluster must produce the same file');
     }),
     { numRuns: 100 },
   );
 });
 
-test('names come from the first label; what is taken gets more of the hostname, then the vmid', () => {
+test('a name is the first label of the hostname, extended by more labels or the vmid if it is taken', () => {
   const guests = [
     { vmid: 101, hostname: 'DNS.example.org' },
     { vmid: 102, hostname: 'dns.example.net' },
@@ -133,7 +133,7 @@ test('vmids for copies are written only where the derived ones are taken', () =>
   assert.ok(!all.includes(990_000_000));
 });
 
-test('storages: a shared one for backups, for disks one that all nodes have; doubts are said', () => {
+test('chooses a shared storage for backups and one on all nodes for disks, and flags doubtful choices', () => {
   const on = (storage: string, node: string, content: string[], shared = false, total = 100) => ({
     storage,
     node,
@@ -164,7 +164,7 @@ test('storages: a shared one for backups, for disks one that all nodes have; dou
   assert.deepEqual(chooseStorage(SURVEYED, 'backup', undefined).storage, 'CHANGE-ME');
 });
 
-test('a stand-alone node is only observed; what was stopped or has no address is off', () => {
+test('guests of a stand-alone node get mode observe; stopped guests and those without an address get mode off', () => {
   const alone = load(textOf({ ...SURVEYED, cluster: null, nodes: SURVEYED.nodes.slice(0, 1) }));
   assert.equal(alone.guests['dns']?.mode, 'observe');
   assert.deepEqual(Object.keys(alone.clusters), ['pve1']);
@@ -183,7 +183,7 @@ test('a stand-alone node is only observed; what was stopped or has no address is
   );
 });
 
-test('a container that has been moved is written as its original, with what its current copy shows', () => {
+test('a moved guest is written with its original vmid and the checks of its current copy', () => {
   const lineage = (epoch: number, node: string, vmid: number, supersedes: string): Lineage => {
     const rest = { container: 'dns', cluster: 'home', operation: 'op', source: 'nas:x', at: 0 };
     return { ...rest, phase: 'live', node, vmid, epoch, supersedes };
@@ -213,7 +213,7 @@ test('a container that has been moved is written as its original, with what its 
   assert.deepEqual(withMovedGuests([GUEST, waiting]), [GUEST, waiting]);
 });
 
-test('the whole text of a small cluster', () => {
+test('writes the expected file for a small cluster', () => {
   const text = textOf({
     ...SURVEYED,
     lacksThirdVote: true,

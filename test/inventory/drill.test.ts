@@ -13,7 +13,7 @@ function settingsOf(t: TestContext, head: string, own: string): unknown {
   return { drill, needsNetwork };
 }
 
-test('what a test expects of one container goes with the nights of all', (t) => {
+test('a guest’s drill.expect is combined with the default schedule', (t) => {
   const week = { everyMs: 7 * 86_400_000, between: { from: 60, to: 300 } };
   const of = (head: string, own: string): unknown => settingsOf(t, head, own);
   assert.deepEqual(of(NIGHTLY, 'drill: { expect: starts }'), { drill: week, needsNetwork: true });
@@ -25,7 +25,7 @@ test('what a test expects of one container goes with the nights of all', (t) => 
   assert.deepEqual(of(HEAD, 'drill: { expect: starts }'), { drill: undefined, needsNetwork: true });
 });
 
-test('a plan that says when, and not how often, is none', (t) => {
+test('drill.between without drill.every is refused', (t) => {
   const text = `${HEAD}containers:\n${container('dns', 101, '    drill: { between: 01:00-05:00 }\n')}`;
   assert.match(
     linesOf(t, text).join('\n'),

@@ -1,4 +1,4 @@
-/** Tests folders and files that are no inventory, by accident or on purpose. The result is always a clear error. */
+/** Tests directories and files that are not a valid inventory. The result is always a clear error. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { chmodSync, mkdirSync, symlinkSync } from 'node:fs';
@@ -7,7 +7,7 @@ import { test, type TestContext } from 'node:test';
 import { loadInventory } from '../../lib/inventory/load.ts';
 import { container, folder, HEAD, linesIn, linesOf, problemsIn } from './folder.ts';
 
-test('a missing folder, a file instead, and an empty folder', (t) => {
+test('reports a missing directory, a file in its place, and an empty directory', (t) => {
   const dir = folder(t, { 'a.yaml': HEAD, 'empty/README.md': 'nothing' });
   assert.match(linesIn(join(dir, 'none')).join(), /does not exist {2}name it with --inventory DIR/);
   assert.match(linesIn(join(dir, 'a.yaml')).join(), /is not a folder/);
@@ -16,14 +16,14 @@ test('a missing folder, a file instead, and an empty folder', (t) => {
   assert.match(linesIn('a\u0000b').join(), /can't be read/);
 });
 
-test('an empty file, only comments, a list, a text', (t) => {
+test('refuses a file that is empty or is not a mapping', (t) => {
   for (const text of ['', '# nothing\n', '---\n', '~\n', '\uFEFF'])
     assert.match(linesOf(t, text).join(), /^1:1 .*is empty/, text);
   for (const text of ['- a\n', 'hello\n', '5\n'])
     assert.match(linesOf(t, text).join(), /^1:1 .*must be a mapping/, text);
 });
 
-test('not UTF-8 and not text', (t) => {
+test('refuses files that are not UTF-8 text', (t) => {
   const dir = folder(t, {
     'a.yaml': Uint8Array.of(0xfe, 0x61, 0),
     'b.yaml': Buffer.from('# one\n# zw\xf6lf\n# drei\n', 'latin1'),
@@ -35,7 +35,7 @@ test('not UTF-8 and not text', (t) => {
   assert.equal(linesOf(t, '\u0000\u0001\u0002').length > 0, true);
 });
 
-test('as editors save it: with a mark at the beginning, as UTF-16, with any line ends', (t) => {
+test('accepts a byte order mark, UTF-16 and any line endings', (t) => {
   const text = `${HEAD}containers:\n${container('dns', 101)}`;
   const load = (written: string | Uint8Array) =>
     loadInventory(folder(t, { 'a.yaml': written })).guests['dns'];
@@ -52,14 +52,14 @@ test('as editors save it: with a mark at the beginning, as UTF-16, with any line
   for (const form of forms) assert.deepEqual({ ...load(form), file: '' }, { ...plain, file: '' });
 });
 
-test('the line of a mistake is right with old line ends, too', (t) => {
+test('reports the correct line in a file with CR line endings', (t) => {
   assert.match(
     linesOf(t, `${HEAD}contaners:\n`.replaceAll('\n', '\r')).join(),
     /^9:1 {2}contaners {2}is an unknown key/,
   );
 });
 
-test('what is not seen, or copied along, is named where it is', (t) => {
+test('locates invisible characters and pasted Markdown', (t) => {
   const space = 'has a no-break space where YAML wants an ordinary one';
   const cases: readonly (readonly [string, string])[] = [
     ['cluster:\u00a0home\n', `1:9    ${space}`],
@@ -79,13 +79,13 @@ test('what is not seen, or copied along, is named where it is', (t) => {
   }
 });
 
-test('such a space within a text is part of it', (t) => {
+test('preserves a no-break space inside a value', (t) => {
   const text = `${HEAD}containers:\n  dns:\n    vmid: 101\n    checks: [{ http: { url: "http://a/", body: 10\u202f000\u00a0files } }]\n`;
   const [probe] = loadInventory(folder(t, { 'a.yaml': text })).guests['dns']?.checks ?? [];
   assert.equal(probe?.kind === 'http' ? probe.body : null, '10\u202f000\u00a0files');
 });
 
-test('symbolic links, folders and pipes named like inventory files are refused, not followed and not waited for', (t) => {
+test('refuses symbolic links, directories and pipes named like inventory files, without opening them', (t) => {
   const outside = folder(t, { 'secret.yaml': HEAD });
   const dir = folder(t, { 'a.yaml': HEAD });
   symlinkSync(join(outside, 'secret.yaml'), join(dir, 'link.yaml'));
@@ -103,13 +103,13 @@ test('symbolic links, folders and pipes named like inventory files are refused, 
   );
 });
 
-test('the folder itself may be a link', (t) => {
+test('the inventory directory may be a symbolic link', (t) => {
   const dir = folder(t, { 'inventory/a.yaml': HEAD });
   symlinkSync('inventory', join(dir, 'link'));
   assert.equal(loadInventory(join(dir, 'link')).files[0], join(dir, 'link', 'a.yaml'));
 });
 
-test('programs must be executable files inside the folder, links followed', (t) => {
+test('programs must be executable files inside the directory after links are resolved', (t) => {
   const outside = folder(t, { 'hooks/evil': '#!/bin/sh\n' });
   const names = [
     '../x',
@@ -153,7 +153,7 @@ test('programs must be executable files inside the folder, links followed', (t) 
   assert.deepEqual(loadInventory(inner).guests, {});
 });
 
-test('too many and too large files', (t) => {
+test('limits the number and size of files', (t) => {
   const many = Object.fromEntries(Array.from({ length: 201 }, (_, i) => [`${i}.yaml`, 'limits: {}\n']));
   assert.match(linesIn(folder(t, many)).join(), /holds 201 inventory files {2}at most 200/);
   const filler = (bytes: number): string => `${HEAD}#${'x'.repeat(bytes - HEAD.length - 2)}\n`;
@@ -172,7 +172,7 @@ const BOMBS: readonly [string, () => string, RegExp][] = [
     /uses more than 100 aliases/,
   ],
   ['an alias of itself', () => 'cluster: &a [*a]\n', /is an alias of a value that it is part of/],
-  ['brackets without end', () => `a: ${'['.repeat(100_000)}`, /is nested too deeply/],
+  ['unclosed brackets', () => `a: ${'['.repeat(100_000)}`, /is nested too deeply/],
   ['deep lists on one line', () => '- '.repeat(100_000), /is nested too deeply/],
   ['deep keys on one line', () => '? '.repeat(100_000), /is nested too deeply/],
   [
@@ -186,21 +186,21 @@ const BOMBS: readonly [string, () => string, RegExp][] = [
     /is nested too deeply/,
   ],
   ['very many values', () => `a: [${'1,'.repeat(260_000)}]`, /holds more than 250000 values/],
-  ['very many wrong things', () => `a: [${'!x 1,'.repeat(10_000)}]`, /has a YAML tag/],
+  ['very many errors', () => `a: [${'!x 1,'.repeat(10_000)}]`, /has a YAML tag/],
 ];
 for (const [name, text, expected] of BOMBS) {
-  test(`${name}: refused, and soon`, (t) => {
+  test(`refuses pathological YAML: ${name}`, (t) => {
     assert.match(linesOf(t, text()).join('\n'), expected);
   });
 }
 
-test('the number of lines in the message is bounded, that of the problems is not hidden', (t) => {
+test('limits the lines of the message, and counts the remaining problems', (t) => {
   const dir = folder(t, { 'a.yaml': HEAD + Array.from({ length: 600 }, (_, i) => `k${i}: 1\n`).join('') });
   assert.throws(() => loadInventory(dir), /\n… and 100 more problems$/);
   assert.equal(problemsIn(dir).length, 600);
 });
 
-test('a file name can not rewrite the terminal', (t: TestContext) => {
+test('escapes control characters in a file name', (t: TestContext) => {
   const dir = folder(t, { 'a\u001b[2J\n.yaml': 'x: 1\n' });
   assert.throws(
     () => loadInventory(dir),
@@ -211,7 +211,7 @@ test('a file name can not rewrite the terminal', (t: TestContext) => {
   );
 });
 
-test('a file that can not be read hides nothing of the others, and nothing is said to be missing because of it', (t) => {
+test('an unparsable file neither hides the problems of other files nor causes follow-up errors', (t) => {
   const dir = folder(t, {
     'a.yaml': 'cluster: [\n',
     'b.yaml': `cluster: home\ncontainers:\n${container('x', 101, '    nodes: [lab/pve1]\n    oops: 1\n')}`,

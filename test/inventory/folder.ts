@@ -1,4 +1,4 @@
-/** Writes inventory folders for tests, and reads them back. */
+/** Writes inventory directories for tests, and reads them back. */
 import assert from 'node:assert/strict';
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { InventoryError, loadInventory, type InventoryProblem } from '../../lib/inventory/load.ts';
 
-/** A folder with these files that is gone after the test. Names under `hooks/` become executable. */
+/** A directory with these files that is removed after the test. Names under `hooks/` become executable. */
 export function folder(t: TestContext, files: Readonly<Record<string, string | Uint8Array>>): string {
   const dir = mkdtempSync(join(tmpdir(), 'proxwarden-inventory-'));
   t.after(() => rmSync(dir, { recursive: true, force: true }));
@@ -18,7 +18,7 @@ export function folder(t: TestContext, files: Readonly<Record<string, string | U
   return dir;
 }
 
-/** The problems that loading a folder reports; fails when it loads or throws anything else. */
+/** The problems that loading a directory reports; fails when it loads or throws anything else. */
 export function problemsIn(dir: string, env: Record<string, string> = {}): readonly InventoryProblem[] {
   try {
     loadInventory(dir, { env });
@@ -30,12 +30,12 @@ export function problemsIn(dir: string, env: Record<string, string> = {}): reado
   throw new Error('the inventory was accepted');
 }
 
-/** `line:col  path  message  fix` of each problem, without the folder. */
+/** `line:col  path  message  fix` of each problem, without the directory. */
 export function linesIn(dir: string, env: Record<string, string> = {}): string[] {
   return problemsIn(dir, env).map((p) => [`${p.line}:${p.col}`, p.path, p.message, p.fix].join('  '));
 }
 
-/** The problems of a single file a.yaml in a folder of its own. */
+/** The problems of a directory that contains only a.yaml. */
 export function linesOf(t: TestContext, text: string): string[] {
   return linesIn(folder(t, { 'a.yaml': text }));
 }

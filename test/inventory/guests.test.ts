@@ -4,7 +4,7 @@ import { loadInventory } from '../../lib/inventory/load.ts';
 import { withHomeNode } from '../../lib/inventory/edit-home.ts';
 import { container, folder, HEAD, linesOf } from './folder.ts';
 
-test('guests and containers mean the same, also both in one file', (t) => {
+test('the keys guests and containers are equivalent, and one file may use both', (t) => {
   const entries = container('dns', 101) + container('web', 102, '    needs: [dns]\n');
   const load = (text: string) => loadInventory(folder(t, { 'a.yaml': HEAD + text }));
   const old = load(`containers:\n${entries}`);
@@ -17,7 +17,7 @@ test('guests and containers mean the same, also both in one file', (t) => {
   assert.equal(both.guests['web']?.line, 10);
 });
 
-test('a name in both names both places, and a problem is shown where the entry is', (t) => {
+test('a name under both keys is reported with both locations, and problems use the key as written', (t) => {
   const [twice = ''] = linesOf(
     t,
     `${HEAD}guests:\n${container('dns', 101)}containers:\n${container('dns', 102)}`,
@@ -28,7 +28,7 @@ test('a name in both names both places, and a problem is shown where the entry i
   ]);
 });
 
-test('a home is written into an entry of guests, too', () => {
+test('a home node is also written into an entry under guests', () => {
   assert.equal(
     withHomeNode('guests: { ha: { vmid: 201 } }', 'ha', 'pve2'),
     'guests: { ha: { vmid: 201, home: pve2 } }',

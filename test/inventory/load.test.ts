@@ -6,7 +6,7 @@ import { loadInventory } from '../../lib/inventory/load.ts';
 import { container, folder, HEAD, linesIn, linesOf } from './folder.ts';
 import { FULL, HOOKS, LAB } from './full.ts';
 
-test('several certificates may be pinned: each node has its own', (t) => {
+test('several certificates may be pinned, one for each node', (t) => {
   const pins = ['ab', 'cd'].map((pair) => `${`${pair}:`.repeat(31)}ef`);
   const text = LAB.replace(
     '  token:',
@@ -193,7 +193,7 @@ test('a full inventory is resolved', (t) => {
   assert.deepEqual(inventory.warnings, []);
 });
 
-test('built-in < cluster defaults < file defaults < container', (t) => {
+test('settings take precedence in the order guest, file defaults, cluster defaults, built-in', (t) => {
   const dir = folder(t, {
     'home.yaml': `${HEAD}  interval: 20s\n  failureThreshold: 5\n  hooks: { before: [hooks/notify] }\ncontainers:\n${container('a', 101)}`,
     'more.yaml': `cluster: home\ndefaults: { interval: 30s, backup: { maxAge: 1h } }\ncontainers:\n${container('b', 102)}${container('c', 103, '    interval: 40s\n    hooks: { before: [] }\n')}`,
@@ -216,7 +216,7 @@ test('built-in < cluster defaults < file defaults < container', (t) => {
   ]);
 });
 
-test('no containers at all is a valid inventory', (t) => {
+test('an inventory without guests is valid', (t) => {
   const inventory = loadInventory(folder(t, { 'home.yaml': HEAD }));
   assert.deepEqual(inventory.guests, {});
   assert.deepEqual(inventory.limits, {
@@ -235,7 +235,7 @@ test('observe needs no targets, off needs nothing but a vmid', (t) => {
   assert.deepEqual(loadInventory(folder(t, { 'a.yaml': observe })).guests['a']?.failover.vmids, []);
 });
 
-test('a later derived vmid that a file gives to somebody is theirs', (t) => {
+test('a later derived vmid that a file assigns to another guest belongs to that guest', (t) => {
   const two = `${HEAD}containers:
   a: { vmid: 101, checks: [{ ping: a }] }
   b: { vmid: 102, checks: [{ ping: b }], failover: { vmids: [901, 11000101] } }
@@ -245,7 +245,7 @@ test('a later derived vmid that a file gives to somebody is theirs', (t) => {
   assert.deepEqual(guests['b']?.failover.vmids, [901, 11_000_101]);
 });
 
-test('CRLF, a byte order mark, aliases and numeric names are fine', (t) => {
+test('accepts CRLF, a byte order mark, aliases and numeric names', (t) => {
   const text = `${HEAD}containers:\n  "7":\n    vmid: 101\n    checks: &c [{ ping: 10.0.0.53 }]\n  8:\n    vmid: 102\n    checks: *c\n`;
   const plain = loadInventory(folder(t, { 'a.yaml': text }));
   const windows = loadInventory(folder(t, { 'a.yaml': `\uFEFF${text.replaceAll('\n', '\r\n')}` }));
@@ -259,7 +259,7 @@ test('CRLF, a byte order mark, aliases and numeric names are fine', (t) => {
   );
 });
 
-test('the digest follows the meaning, not the writing', (t) => {
+test('the digest depends on the settings, not on their formatting', (t) => {
   const digest = (text: string, more: Record<string, string> = {}): string =>
     loadInventory(folder(t, { 'home.yaml': text, ...HOOKS, ...more })).digest;
   const hook = 'hooks: { before: [hooks/notify] }\n';
@@ -279,7 +279,7 @@ test('the digest follows the meaning, not the writing', (t) => {
   );
 });
 
-test('hidden files, other endings and sub-folders are not read', (t) => {
+test('hidden files, other extensions and subdirectories are not read', (t) => {
   const dir = folder(t, {
     'a.yaml': HEAD,
     '.b.yaml': '{',
@@ -290,7 +290,7 @@ test('hidden files, other endings and sub-folders are not read', (t) => {
   assert.deepEqual(loadInventory(dir).files, [join(dir, 'a.yaml')]);
 });
 
-test('a node that looks like a slip is a warning; one that several name is not', () => {
+test('warns about a node name that looks like a typo, unless several guests use it', () => {
   const clusters = { home: { nodes: { pve1: { fence: [] }, pve2: { fence: [] }, pve3: { fence: [] } } } };
   const to = (name: string, ...nodes: string[]) => ({
     [name]: { name, file: 'a.yaml', line: 7, nodes: nodes.map((node) => ({ cluster: 'home', node })) },
@@ -304,7 +304,7 @@ test('a node that looks like a slip is a warning; one that several name is not',
   assert.match(slips[0] ?? '', /^a\.yaml:7: dns may go to pve33, .*did you mean pve3\?/);
 });
 
-test('unwise settings are warnings', (t) => {
+test('warns about unsafe settings', (t) => {
   const text = HEAD.replace('  token:', '  tls: { insecure: true }\n  token:');
   const fenced = `containers:\n${container('a', 101, '    failover: { proof: fenced }\n')}`;
   const { warnings } = loadInventory(folder(t, { 'a.yaml': text + fenced }));
@@ -315,7 +315,7 @@ test('unwise settings are warnings', (t) => {
   );
 });
 
-test('programs outside of the folder run only with the consent of the runner', (t) => {
+test('programs outside the directory must be listed in PROXWARDEN_ALLOWED_HOOKS', (t) => {
   const text = `${HEAD}hooks: { before: [/bin/sh] }\ncontainers:\n${container('a', 101)}`;
   const dir = folder(t, { 'a.yaml': text });
   assert.match(
@@ -328,7 +328,7 @@ test('programs outside of the folder run only with the consent of the runner', (
   assert.match(linesIn(gone, env).join('\n'), /can't be reached \(ENOENT\)/);
 });
 
-test('a user with a password: the reference is resolved as a token’s is, and counts in the digest', (t) => {
+test('a password reference is resolved like a token’s, and the user is part of the digest', (t) => {
   const api = (user: string): string =>
     `cluster: lab\napi: { endpoints: ["https://10.9.0.1"], user: ${user}, password: file:lab.password }\n`;
   const load = (text: string) => loadInventory(folder(t, { 'a.yaml': text }), { env: {} });
@@ -343,7 +343,7 @@ test('a user with a password: the reference is resolved as a token’s is, and c
   assert.match(insecure.warnings.join(), /anyone in between can take the secret/);
 });
 
-test('groups that are kept apart, of all files together', (t) => {
+test('keepApart groups are collected from all files', (t) => {
   const dir = folder(t, {
     'a.yaml': `${HEAD}keepApart: { dns: [a, b, a] }\ncontainers:\n${container('a', 101)}${container('b', 102)}`,
     'b.yaml': `cluster: home\nkeepApart: { db: [a, c] }\ncontainers:\n${container('c', 103)}`,
@@ -351,7 +351,7 @@ test('groups that are kept apart, of all files together', (t) => {
   assert.deepEqual(loadInventory(dir).keepApart, { dns: ['a', 'b'], db: ['a', 'c'] });
 });
 
-test('a check is written on one line like a canary, and means the same as the mapping', (t) => {
+test('the one-line form of a check or canary is equivalent to the mapping', (t) => {
   const pairs = [
     ['tcp:10.0.0.53:53', '{ tcp: "10.0.0.53:53" }'],
     ['tcp:[fd00::53]:53', '{ tcp: "[fd00::53]:53" }'],
@@ -373,7 +373,7 @@ test('a check is written on one line like a canary, and means the same as the ma
   assert.deepEqual(clusters['home']?.canaries, guests['long']?.checks);
 });
 
-test('a CT 101 on each of three stand-alone nodes, each a target of the others: all find vmids there', (t) => {
+test('three stand-alone nodes that each have a CT 101 get disjoint vmid pools on each other', (t) => {
   const names = ['a', 'b', 'c'];
   const files = names.map((name, index) => {
     const others = names.filter((candidate) => candidate !== name).map((one) => `${one}/n${one}`);
@@ -392,7 +392,7 @@ test('a CT 101 on each of three stand-alone nodes, each a target of the others: 
       pools.map((pool) => pool.length),
       [33, 33],
     );
-    assert.equal(new Set(pools.flat()).size, 66, 'nobody has what is another’s');
-    assert.ok(!pools.flat().includes(101), 'which is taken there');
+    assert.equal(new Set(pools.flat()).size, 66, 'the pools overlap');
+    assert.ok(!pools.flat().includes(101), 'vmid 101 is in use in that cluster');
   }
 });

@@ -1,4 +1,4 @@
-/** Tests the remembered inventory: it is the same as a fresh one, or not used. */
+/** Tests the inventory cache: it equals a freshly loaded inventory, or is not used. */
 import assert from 'node:assert/strict';
 import {
   chmodSync,
@@ -22,14 +22,14 @@ import { FULL, HOOKS, LAB } from './full.ts';
 interface Kept {
   readonly dir: string;
   readonly file: string;
-  /** Adds a warning to the remembered inventory. */
+  /** Adds a warning to the cached inventory. */
   readonly mark: () => void;
   readonly open: (more?: Partial<InventoryCacheOptions> & { readonly keep?: boolean }) => Promise<Inventory>;
 }
 
 const MARK = 'kept by the last run';
 
-/** Opens a folder once, and returns its memo. */
+/** Opens a directory once, and returns its cache. */
 async function kept(t: TestContext): Promise<Kept> {
   const dir = folder(t, { 'home.yaml': FULL, 'lab.yml': LAB, ...HOOKS });
   const state = folder(t, {});
@@ -49,7 +49,7 @@ async function kept(t: TestContext): Promise<Kept> {
   };
 }
 
-/** Changes the memo, and gives it a matching digest. If the change shows up, the memo was used. */
+/** Changes the cache, and gives it a matching digest. If the change shows up, the cache was used. */
 function rewrite(file: string, change: (json: string) => string): void {
   const text = readFileSync(file, 'utf8');
   const json = change(text.slice(text.indexOf('\n') + 1));
@@ -58,7 +58,7 @@ function rewrite(file: string, change: (json: string) => string): void {
 
 const isKept = (inventory: Inventory): boolean => inventory.warnings.includes(MARK);
 
-test('what is kept is the same as what is loaded, and is used', async (t) => {
+test('the cache is used, and equals the loaded inventory', async (t) => {
   const { dir, open, mark, file } = await kept(t);
   const fresh: unknown = JSON.parse(JSON.stringify(loadInventory(dir)));
   assert.deepEqual(await open(), fresh);
@@ -68,7 +68,7 @@ test('what is kept is the same as what is loaded, and is used', async (t) => {
   assert.ok(isKept(await open({ keep: false })));
 });
 
-test('nothing is kept unasked, by sources, or where there is no state folder', async (t) => {
+test('no cache is written unless requested, when run from source, or without a state directory', async (t) => {
   const { dir, file, open } = await kept(t);
   rmSync(file);
   await open({ keep: false });
@@ -78,40 +78,44 @@ test('nothing is kept unasked, by sources, or where there is no state folder', a
   assert.equal(existsSync(file), false);
 });
 
-test('root leaves nothing in the state of another user', { skip: process.getuid?.() !== 0 }, async (t) => {
-  const { file, open } = await kept(t);
-  rmSync(file);
-  chownSync(dirname(file), 65_534, 65_534);
-  await open();
-  assert.equal(existsSync(file), false);
-});
+test(
+  'root writes no cache into another user’s state directory',
+  { skip: process.getuid?.() !== 0 },
+  async (t) => {
+    const { file, open } = await kept(t);
+    rmSync(file);
+    chownSync(dirname(file), 65_534, 65_534);
+    await open();
+    assert.equal(existsSync(file), false);
+  },
+);
 
 const CHANGES: Readonly<Record<string, (kept: Kept) => Partial<InventoryCacheOptions> | void>> = {
   'a file': ({ dir }) => writeFileSync(join(dir, 'home.yaml'), FULL.replace('vmid: 101', 'vmid: 102')),
   'one letter of a comment': ({ dir }) => writeFileSync(join(dir, 'lab.yml'), `${LAB}#\n`),
   'a new file': ({ dir }) =>
     writeFileSync(join(dir, 'more.yaml'), LAB.replaceAll('lab', 'more').replaceAll('9.0.1', '9.0.2')),
-  'a program has become a link': ({ dir }) => {
+  'a program that has become a link': ({ dir }) => {
     const hook = join(dir, 'hooks', 'notify');
     rmSync(hook);
     symlinkSync('check_dns', hook);
   },
-  'what the owner of the machine allows': () => ({ env: { PROXWARDEN_ALLOWED_HOOKS: '/usr/bin/true' } }),
-  'the program itself': () => ({ build: 'two' }),
+  'the list of allowed hooks': () => ({ env: { PROXWARDEN_ALLOWED_HOOKS: '/usr/bin/true' } }),
+  'the ProxWarden build': () => ({ build: 'two' }),
 };
 
 for (const [what, change] of Object.entries(CHANGES))
-  test(`changed: ${what}`, async (t) => {
+  test(`the cache is rebuilt after a change: ${what}`, async (t) => {
     const all = await kept(t);
     all.mark();
     const options = change(all) ?? {};
     const now = await all.open(options);
     assert.deepEqual(now, loadInventory(all.dir, { env: options.env ?? {} }));
     all.mark();
-    assert.ok(isKept(await all.open(options)), 'kept anew');
+    assert.ok(isKept(await all.open(options)), 'the cache was not rebuilt');
   });
 
-test('what makes an inventory invalid is found although its files are the same', async (t) => {
+test('an inventory that has become invalid is refused although its YAML files are unchanged', async (t) => {
   for (const spoil of [
     (dir: string): void => chmodSync(join(dir, 'hooks', 'notify'), 0o644),
     (dir: string): void => rmSync(join(dir, 'hooks', 'check_dns')),
@@ -127,7 +131,7 @@ test('what makes an inventory invalid is found although its files are the same',
   }
 });
 
-test('a damaged one is not used, nor one in a folder that others may write', async (t) => {
+test('a cache is not used if it is damaged or others can write to its directory', async (t) => {
   const { dir, file, open, mark } = await kept(t);
   const fresh = loadInventory(dir);
   mark();

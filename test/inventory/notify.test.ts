@@ -7,7 +7,7 @@ import { folder, linesIn, linesOf } from './folder.ts';
 const to = (...entries: string[]): string =>
   `notify:\n  to:\n${entries.map((entry) => `    - ${entry}\n`).join('')}`;
 
-test('targets are resolved: names, topics, paths, secrets', (t) => {
+test('resolves the names, topics, paths and secrets of notification targets', (t) => {
   const dir = folder(t, {
     'a.yaml': `${to('ntfy: https://ntfy.sh/x', '{ exec: hooks/tell, name: log, when: [up, down] }')}  repeat: 1h\n`,
     'b.yaml': `${to('discord: file:discord.secret')}heartbeat: { url: "https://hc-ping.com/abc" }\n`,
@@ -26,7 +26,7 @@ test('targets are resolved: names, topics, paths, secrets', (t) => {
   assert.deepEqual(heartbeat, { kind: 'url', url: 'https://hc-ping.com/abc' });
 });
 
-test('one way to name the certificate of every server; a file is one of the folder, or of the machine', (t) => {
+test('tls.ca works the same for every server, and is refused without TLS', (t) => {
   const tls = 'tls: { ca: own.pem }';
   const dir = folder(t, {
     'a.yaml': `${to(
@@ -58,7 +58,7 @@ test('one way to name the certificate of every server; a file is one of the fold
   assert.match(said, /heartbeat\.tls {2}stands beside an address without a certificate/);
 });
 
-test('what is wrong with a target is said at its place', (t) => {
+test('reports each problem of a notification target at its location', (t) => {
   const wrong = to(
     'slack: https://hooks.slack.com/services/T000/B000/abcdef',
     '{ ntfy: "https://ntfy.sh/x", gotify: { url: "https://g", token: env:T } }',
@@ -87,10 +87,10 @@ test('what is wrong with a target is said at its place', (t) => {
       said.some((line) => line.includes(part)),
       `${part} is not in\n${said.join('\n')}`,
     );
-  assert.ok(!said.join('\n').includes('abcdef'), 'what may be a secret is not repeated');
+  assert.ok(!said.join('\n').includes('abcdef'), 'a possible secret was repeated');
 });
 
-test('a program outside of the folder, two of one name, and files that differ are refused', (t) => {
+test('refuses a program outside the directory, duplicate target names, and conflicting files', (t) => {
   const programs = linesOf(t, to('{ exec: /bin/sh, name: a }', '{ exec: hooks/missing, name: b }'));
   assert.match(programs[0] ?? '', /to\[0\]\.exec {2}is outside of the inventory folder/);
   assert.match(programs[1] ?? '', /to\[1\]\.exec {2}does not exist/);

@@ -1,4 +1,4 @@
-/** Tests the messages about problems: all at once, each with its place and its fix, and without secrets. */
+/** Tests the messages about problems: all at once, each with its location and its fix, and without secrets. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { InventoryError, loadInventory } from '../../lib/inventory/load.ts';
@@ -6,7 +6,7 @@ import { container, folder, HEAD, linesIn, linesOf } from './folder.ts';
 
 const UUID = '01234567-89ab-cdef-0123-456789abcdef';
 
-test('the message lists every problem of every file as file:line:col: path: what is wrong → what would be right', (t) => {
+test('the message lists every problem of every file as file:line:col: path: problem → fix', (t) => {
   const dir = folder(t, {
     'a.yaml': HEAD.replace('defaults:', 'defalts:'),
     'b.yaml': 'cluster: home\ncontainers:\n  dns:\n    vmid: 99\n   x: 2\n',
@@ -48,17 +48,17 @@ const CASES: readonly [string, string, RegExp][] = [
     /^14:11 {2}containers\.web\.vmid {2}vmid 101 is already used by dns in .*:11 {2}/,
   ],
   [
-    'a duplicate vmid of a container that is wrong otherwise',
+    'a duplicate vmid of a guest with other errors',
     `${ONE}  web: { vmid: 101, modes: off, mode: off }\n`,
     /^13:16 .*already used by dns[^]*13:21 {2}containers\.web\.modes {2}is an unknown key {2}did you mean mode\?/,
   ],
   [
-    'a pool that meets an original',
+    'a derived vmid pool that contains an original',
     ONE + container('web', 1_000_101),
     /^11:11 {2}containers\.dns\.vmid {2}vmid 1000101 is already used by web in .*:14 {2}.*failover\.vmids/,
   ],
   [
-    'a given pool that meets another',
+    'an explicit vmid pool that overlaps another',
     `${ONE}    failover: { vmids: [901, 902] }\n${container('web', 102, '    failover: { vmids: [903, 902, 903] }\n')}`,
     /^17:30 .*vmids\[1\] {2}vmid 902 is already used by dns[^]*17:35 .*vmid 903 is already used by web/,
   ],
@@ -68,7 +68,7 @@ const CASES: readonly [string, string, RegExp][] = [
     /^11:11 {2}containers\.web\.vmid {2}is too large to derive.*failover\.vmids/,
   ],
   [
-    'a vmid that is no vmid',
+    'a vmid below 100',
     `containers:\n${container('web', 99)}`,
     /^11:11 {2}containers\.web\.vmid {2}must be at least 100/,
   ],
@@ -78,7 +78,7 @@ const CASES: readonly [string, string, RegExp][] = [
     /^10:16 {2}containers\.web\.vmid {2}must be a number, but is text/,
   ],
   [
-    'no vmid',
+    'a guest without a vmid',
     'containers:\n  web: { checks: [{ ping: a }] }\n',
     /^10:3 {2}containers\.web\.vmid {2}is missing {2}add vmid:/,
   ],
@@ -120,7 +120,7 @@ const CASES: readonly [string, string, RegExp][] = [
     /^10:50 .*timeout {2}is too long {2}at most 1 min/,
   ],
   [
-    'no checks',
+    'a guest without checks',
     'containers:\n  web: { vmid: 101 }\n',
     /^10:3 {2}containers\.web\.checks {2}is missing {2}add at least one check/,
   ],
@@ -131,12 +131,12 @@ const CASES: readonly [string, string, RegExp][] = [
     /^13:13 {2}containers\.dns\.nodes\[0\] {2}the cluster hom is not in the inventory {2}did you mean home\/pve2\?/,
   ],
   [
-    'a node written differently',
+    'a node name in a different case',
     `nodes: { PVE2: }\n${ONE}`,
     /^8:11 {2}defaults\.nodes\[0\] {2}no node is called pve2 {2}did you mean PVE2\?/,
   ],
   [
-    'a node twice',
+    'a duplicate node',
     `${ONE}    nodes: [pve2, home/pve2]\n`,
     /^13:19 .*nodes\[1\] {2}home\/pve2 is given twice/,
   ],
@@ -146,7 +146,7 @@ const CASES: readonly [string, string, RegExp][] = [
     /^13:13 .*must be a node, or cluster\/node[^]*13:20/,
   ],
   [
-    'a bad container name',
+    'a bad guest name',
     `containers:\n${container('Web_1', 101)}`,
     /^10:3 {2}containers\.Web_1 {2}must be the name of a guest/,
   ],
@@ -246,15 +246,15 @@ const CASES: readonly [string, string, RegExp][] = [
       'agent: { name: fence_aws_vpc_net }',
       /agent\.name {2}fence_aws_vpc_net does not switch/,
     ],
-    'an option by which one cuts the network, not power': [
+    'an option that cuts the network, not power': [
       'agent: { name: fence_azure_arm, options: { network_fencing: 1 } }',
       /options\.network_fencing {2}would cut the network, and leave the power on/,
     ],
-    'a switch that is not there counts as off': [
+    'an option that treats a missing switch as off': [
       'agent: { name: fence_apc, options: { missing_as_off: 1 } }',
       /options\.missing_as_off {2}would take a wrong plug for one that is off/,
     ],
-    'a program through an option': [
+    'an option that names a program': [
       'agent: { name: fence_ipmilan, options: { ipmitool_path: /tmp/x } }',
       /options\.ipmitool_path {2}names a program or a file/,
     ],
@@ -262,7 +262,7 @@ const CASES: readonly [string, string, RegExp][] = [
       'agent: { name: fence_ipmilan, options: { passwd: sesame } }',
       /options\.passwd {2}is a secret {2}put it under password or secrets/,
     ],
-    'an option in an option': [
+    'an option with a line break': [
       'agent: { name: fence_ipmilan, options: { ip: "a\\naction=on" } }',
       /options\.ip {2}must be one line/,
     ],
@@ -286,17 +286,17 @@ const CASES: readonly [string, string, RegExp][] = [
       'shelly: { host: "http://10.0.0.71/", gen: 2 }',
       /shelly\.host {2}must be an address or a name/,
     ],
-    'a Shelly of which generation?': ['shelly: { host: 10.0.0.71 }', /shelly\.gen {2}is missing/],
+    'a Shelly without a generation': ['shelly: { host: 10.0.0.71 }', /shelly\.gen {2}is missing/],
     'a user of a Shelly that has only admin': [
       'shelly: { host: 10.0.0.71, gen: 2, user: me, password: env:X }',
       /shelly\.user {2}has no user but admin/,
     ],
-    'one plug that stands for two': [
+    'the same plug twice under all': [
       'all: [{ tasmota: { host: 10.0.0.71 } }, { tasmota: { host: 10.0.0.71 } }]',
       /all\[1\] {2}names the same switch twice/,
     ],
-    'one supply is not several': ['all: [{ tasmota: { host: 10.0.0.71 } }]', /all {2}/],
-    'a person among the supplies': [
+    'a single device under all': ['all: [{ tasmota: { host: 10.0.0.71 } }]', /all {2}/],
+    'a manual fence under all': [
       'all: [{ tasmota: { host: a } }, { manual: {} }]',
       /all\[1\]\.manual {2}is an unknown key/,
     ],
@@ -305,11 +305,7 @@ const CASES: readonly [string, string, RegExp][] = [
       /must name one fence driver {2}give exactly one of http, shelly, tasmota, agent, redfish, all, /,
     ],
   }),
-  [
-    'a fence that says nothing',
-    'nodes: { pve1: { fence: [{}] } }\n',
-    /fence\[0\] {2}must name one fence driver/,
-  ],
+  ['an empty fence entry', 'nodes: { pve1: { fence: [{}] } }\n', /fence\[0\] {2}must name one fence driver/],
   ['a bad MAC', `${ONE}    macs: ["00:11"]\n`, /^13:12 .*macs\[0\] {2}must be a MAC address/],
 ];
 
@@ -325,7 +321,7 @@ const API: readonly [string, string, RegExp][] = [
   ['user info', '["https://root@10.0.0.11:8006"]', /is not an API endpoint/],
   ['bare IPv6', '["https://fd00::1"]', /is not an API endpoint/],
   [
-    'the same twice',
+    'a duplicate',
     '["https://Pve1", "https://pve1:8006/"]',
     /^3:31 {2}api\.endpoints\[1\] {2}is already given in .*:3 /,
   ],
@@ -337,7 +333,7 @@ for (const [name, endpoints, expected] of API) {
   });
 }
 
-test('tls: one way only, and a real fingerprint', (t) => {
+test('tls takes exactly one method, and a fingerprint must be valid', (t) => {
   const tls = (text: string): string =>
     linesOf(t, HEAD.replace('  token:', `  tls: ${text}\n  token:`)).join('\n');
   assert.match(
@@ -377,12 +373,12 @@ test('each cluster is defined by exactly one file', (t) => {
   assert.match(lines[3] ?? '', /^1:1 {2}cluster {2}is missing {2}add cluster: NAME/);
 });
 
-test('one endpoint is in one cluster', (t) => {
+test('an endpoint cannot belong to two clusters', (t) => {
   const dir = folder(t, { 'a.yaml': HEAD, 'b.yaml': HEAD.replace('cluster: home', 'cluster: other') });
   assert.match(linesIn(dir).join('\n'), /^3:15 {2}api\.endpoints\[0\] {2}is already given in .*a\.yaml:3/);
 });
 
-test('names are unique over files; limits and global hooks agree', (t) => {
+test('names must be unique across files, and limits and global hooks must agree', (t) => {
   const hooks = { 'hooks/a': '#!/bin/sh\n', 'hooks/b': '#!/bin/sh\n' };
   const lines = linesIn(
     folder(t, {
@@ -398,14 +394,14 @@ test('names are unique over files; limits and global hooks agree', (t) => {
   assert.match(lines[2] ?? '', /^3:3 {2}containers\.x {2}is already defined in .*a\.yaml:12/);
 });
 
-test('a wrong default is one problem, however many containers inherit it', (t) => {
+test('an invalid default is reported once, however many guests inherit it', (t) => {
   const text = `${HEAD}  hooks: { after: [hooks/none] }\ncontainers:\n${container('a', 101)}${container('b', 102)}`;
   assert.deepEqual(linesOf(t, text), [
     '9:20  defaults.hooks.after[0]  does not exist  paths are relative to the inventory folder',
   ]);
 });
 
-test('a literal secret is an error that does not repeat it', (t) => {
+test('a literal secret is refused without being printed', (t) => {
   const literals = [
     'root@pam!x=' + UUID,
     'hunter2hunter2',
@@ -434,7 +430,7 @@ test('a literal password of a fence is refused too', (t) => {
   assert.doesNotMatch(lines[0] ?? '', /sesame/);
 });
 
-test('a UUID is a secret only in a whole token, or where a secret belongs', (t) => {
+test('a UUID counts as a secret only in a complete token, or where a secret is expected', (t) => {
   const hook = (...args: string[]): string =>
     linesOf(t, `${HEAD}hooks: { before: [{ path: x, args: ${JSON.stringify(args)} }] }\n`).join('\n');
   const secret = /looks like an API token's secret/;
@@ -454,7 +450,7 @@ test('a UUID is a secret only in a whole token, or where a secret belongs', (t) 
     assert.doesNotThrow(() => loadInventory(folder(t, { 'home.yaml': text })));
 });
 
-test('what may be a secret is in no message, even as a key or in a wrong word', (t) => {
+test('a possible secret is never printed, even as a key or an invalid value', (t) => {
   const places = [
     `${HEAD}hooks: { before: [{ path: x, args: [--token, ${UUID}] }] }\n`,
     `${HEAD}x-${UUID}: 1\n`,
@@ -472,7 +468,7 @@ test('what may be a secret is in no message, even as a key or in a wrong word', 
   }
 });
 
-test('references are env:NAME or file:PATH, nothing else', (t) => {
+test('a secret reference must be env:NAME or file:PATH', (t) => {
   const token = (text: string): string =>
     linesOf(t, HEAD.replace('env:PROXWARDEN_HOME_TOKEN', text)).join('\n');
   assert.match(token('file:../home.token'), /^4:10 {2}api\.token {2}is outside of the inventory folder/);
@@ -481,7 +477,7 @@ test('references are env:NAME or file:PATH, nothing else', (t) => {
   assert.match(token('12345'), /must be text, but is a number/);
 });
 
-test('a token, or a user with a password: exactly one of the two, and never a secret itself', (t) => {
+test('api needs either a token or a user with a password, and never a literal secret', (t) => {
   const api = (text: string): string[] =>
     linesOf(t, HEAD.replace('  token: env:PROXWARDEN_HOME_TOKEN\n', text));
   assert.deepEqual(api('  token: env:T\n  user: a@pve\n  password: env:P\n'), [
@@ -506,7 +502,7 @@ test('a token, or a user with a password: exactly one of the two, and never a se
     ]);
 });
 
-test('groups that are kept apart: names that there are, one list each', (t) => {
+test('a keepApart group must name existing guests and be defined once', (t) => {
   const lines = linesIn(
     folder(t, {
       'a.yaml': `${HEAD}keepApart: { dns: [dns1, dsn2], one: [dns1] }\ncontainers:\n${container('dns1', 101)}${container('dns2', 102)}`,
@@ -525,7 +521,7 @@ test('groups that are kept apart: names that there are, one list each', (t) => {
   assert.equal(lines.length, 3);
 });
 
-test('needs: names that there are, and no circle, each told once and where it is', (t) => {
+test('needs must name existing guests without a cycle, and each problem is reported once', (t) => {
   const entry = (name: string, vmid: number, needs: string): string =>
     `${container(name, vmid)}    needs: [${needs}]\n`;
   const lines = linesIn(

@@ -1,4 +1,4 @@
-/** Loads random texts: an inventory loads, or is refused with places and fixes, and nothing else ever happens. */
+/** Loads random texts: an inventory either loads, or is refused with locations and fixes. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -44,7 +44,7 @@ const VALID = {
   },
 };
 
-/** Loads a folder; true when it was accepted. Any other error than an InventoryError with usable problems makes the test fail. */
+/** Loads a directory; true when it was accepted. Any error other than an InventoryError with usable problems fails the test. */
 function accepted(dir: string): boolean {
   try {
     loadInventory(dir);
@@ -60,7 +60,7 @@ function accepted(dir: string): boolean {
   }
 }
 
-test('changed characters: loads or InventoryError', (t) => {
+test('a file with random character edits loads or throws an InventoryError', (t) => {
   const dir = folder(t, { 'hooks/a': PROGRAM });
   const text = stringify(VALID);
   const edit = fc.record({
@@ -104,7 +104,7 @@ test('changed characters: loads or InventoryError', (t) => {
   assert.ok(good < 400, 'no edit was noticed');
 });
 
-test('changed values: loads or InventoryError', (t) => {
+test('a file with random values loads or throws an InventoryError', (t) => {
   const dir = folder(t, { 'hooks/a': PROGRAM });
   const paths = allPaths(VALID);
   const value = fc.oneof(
@@ -144,7 +144,7 @@ test('changed values: loads or InventoryError', (t) => {
   );
 });
 
-test('any bytes: loads or InventoryError', (t) => {
+test('a file of random bytes loads or throws an InventoryError', (t) => {
   const dir = folder(t, {});
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
@@ -276,7 +276,7 @@ const resolved: fc.Arbitrary<ProtectedGuest> = fc.record({
   hooks: fc.record({ before: fc.array(hook), after: fc.array(hook) }),
 });
 
-test('a resolved container comes back from a journal as it went in', () => {
+test('a random resolved guest survives a round trip through a journal', () => {
   fc.assert(
     fc.property(resolved, (guest) => {
       assert.deepEqual(
@@ -287,7 +287,7 @@ test('a resolved container comes back from a journal as it went in', () => {
   );
 });
 
-test('so does every container that the loader makes', (t) => {
+test('every loaded guest survives a round trip through a journal', (t) => {
   const dir = folder(t, { 'hooks/a': PROGRAM, 'a.yaml': stringify(VALID) });
   for (const guest of Object.values(loadInventory(dir).guests)) {
     assert.deepEqual(StoredGuest.parse(JSON.parse(JSON.stringify(guest))), guest);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { withHomeNode } from '../../lib/inventory/edit-home.ts';
 
-test('a home is written beside the vmid, or in place of the old one, and nothing else changes', () => {
+test('the home node is added after the vmid or replaces the old one, and nothing else changes', () => {
   const around = (entry: string): string =>
     `cluster: home  # ours\ncontainers:\n${entry}\n  db: { vmid: 102 }\n`;
   for (const [before, after] of [
@@ -15,7 +15,7 @@ test('a home is written beside the vmid, or in place of the old one, and nothing
     ['  web: { home: pve1, vmid: 101 }', '  web: { home: pve2, vmid: 101 }'],
   ] as const)
     assert.equal(withHomeNode(around(before), 'web', 'pve2'), around(after));
-  // Windows' line ends stay, a name that looks like a number is quoted, and the last line may have no end.
+  // CRLF is preserved, a name that looks like a number is quoted, and the last line may lack a newline.
   assert.equal(
     withHomeNode('containers:\r\n  web:\r\n    vmid: 1\r\n', 'web', 'a'),
     'containers:\r\n  web:\r\n    vmid: 1\r\n    home: a\r\n',
@@ -26,7 +26,7 @@ test('a home is written beside the vmid, or in place of the old one, and nothing
   );
 });
 
-test('what can not be changed in its own lines is left to a person', () => {
+test('an entry that cannot be edited in place is left to the operator', () => {
   for (const text of [
     'containers: { db: { vmid: 1 } }',
     'x: &x { vmid: 1 }\ncontainers: { web: *x }',

@@ -11,7 +11,7 @@ function failover(text: string, more = ''): string {
   return `${HEAD}${more}containers:\n${container('dns', 101, `    failover: { ${text} }\n`)}`;
 }
 
-test('where disks go, over which way, and what may be lost', (t) => {
+test('resolves restoreStorage, restoreVia, acceptLoss and the SSH shell', (t) => {
   const text = failover(
     'restoreStorage: { rootfs: local-lvm, mp0: big }, restoreVia: shell, acceptLoss: [mp1, mp1, lxc.mount.entry]',
     SHELL,
@@ -36,7 +36,7 @@ test('where disks go, over which way, and what may be lost', (t) => {
   });
 });
 
-test('the runner’s own shell; a container’s own storage replaces the whole of the inherited', (t) => {
+test('resolves shell: local, and a guest’s restoreStorage replaces the whole inherited map', (t) => {
   const text = failover('restoreStorage: fast', 'shell: local\n').replace(
     'restoreStorage: local-lvm',
     'restoreStorage: { rootfs: local-lvm, mp0: big }',
@@ -53,9 +53,9 @@ const WRONG: readonly (readonly [string, string, RegExp])[] = [
     failover('restoreStorage: { mp0: big }'),
     /names no storage for the root disk {2}add rootfs/,
   ],
-  ['a mount point that is none', failover('restoreStorage: { rootfs: a1, mp: big }'), /restoreStorage/],
+  ['an invalid mount point key', failover('restoreStorage: { rootfs: a1, mp: big }'), /restoreStorage/],
   [
-    'the shell without one',
+    'restoreVia: shell without a shell',
     failover('restoreVia: shell'),
     /restoreVia {2}needs a root shell on the nodes of home {2}add shell: /,
   ],
@@ -65,18 +65,18 @@ const WRONG: readonly (readonly [string, string, RegExp])[] = [
     /nodes\.pve2\.orphans {2}needs a root shell/,
   ],
   [
-    'a reboot of whichever node',
+    'orphans: reboot for the whole cluster',
     `${HEAD}orphans: reboot\ncontainers:\n${container('dns', 101)}`,
     /orphans {2}reboot is said of a single node {2}write it under nodes/,
   ],
-  ['a way that is none', failover('restoreVia: shel'), /did you mean shell\?/],
+  ['an unknown restoreVia', failover('restoreVia: shel'), /did you mean shell\?/],
   [
-    'a loss that is none',
+    'an invalid acceptLoss entry',
     failover('acceptLoss: [rootfs]'),
     /must be a mount point \(mp0\), a disk \(scsi1\), a device/,
   ],
   [
-    'a key in the file itself',
+    'an SSH key in the file itself',
     failover('auto: true', 'shell: { ssh: { key: "BEGIN KEY" } }\n'),
     /must be file: and an absolute path/,
   ],
@@ -85,17 +85,17 @@ const WRONG: readonly (readonly [string, string, RegExp])[] = [
     failover('auto: true', 'shell: { ssh: { user: "-oX" } }\n'),
     /must be a user/,
   ],
-  ['another word', failover('auto: true', 'shell: remote\n'), /shell/],
+  ['an unknown kind of shell', failover('auto: true', 'shell: remote\n'), /shell/],
 ];
 for (const [what, text, wanted] of WRONG)
-  test(`refused: ${what}`, (t) => {
+  test(`refuses ${what}`, (t) => {
     const lines = linesOf(t, text);
     assert.equal(lines.length, 1, lines.join('\n'));
     assert.match(lines[0] ?? '', wanted);
     assert.doesNotMatch(lines[0] ?? '', /BEGIN KEY/);
   });
 
-test('the nearest layer that names a storage for a node decides where disks go there', (t) => {
+test('the most specific layer that names a storage for a node determines the restore storage there', (t) => {
   const storagesOf = (own: string): unknown => {
     const text = failover(own).replace(
       'restoreStorage: local-lvm',

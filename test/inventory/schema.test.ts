@@ -7,7 +7,7 @@ import { inventoryJsonSchema } from '../../lib/inventory/schema/file.ts';
 
 const FILE = 'inventory/schema.json';
 
-test('inventory/schema.json is what the schema says', () => {
+test('inventory/schema.json is up to date', () => {
   const current = `${JSON.stringify(inventoryJsonSchema(), null, 2)}\n`;
   if (process.env['UPDATE_SCHEMA'] === '1') writeFileSync(FILE, current);
   assert.equal(readFileSync(FILE, 'utf8'), current, 'run: UPDATE_SCHEMA=1 npm test -- inventory/schema');
@@ -26,7 +26,7 @@ function* nodes(value: unknown, place: string): Generator<[string, z.infer<typeo
   for (const [key, item] of Object.entries(value)) yield* nodes(item, `${place}/${key}`);
 }
 
-test('every mapping is closed and every key that a person may write is described', () => {
+test('every mapping is closed, and every user-facing key has a description', () => {
   let mappings = 0;
   for (const [place, node] of nodes(inventoryJsonSchema(), '#')) {
     if (node['type'] !== 'object' || node.properties === undefined) continue;

@@ -26,7 +26,7 @@ function secretFile(t: TestContext, content: string, mode = 0o600): string {
   return path;
 }
 
-test('from the environment', () => {
+test('reads a secret from the environment', () => {
   assert.equal(readSecret({ kind: 'env', name: 'T' }, { T: 'value-of-t\n' }), 'value-of-t');
   assert.match(
     refusal(() => readSecret({ kind: 'env', name: 'T' }, {})),
@@ -42,7 +42,7 @@ test('from the environment', () => {
   );
 });
 
-test('from a file, without the line ends behind it', (t) => {
+test('reads a secret from a file, without trailing newlines', (t) => {
   const read = (content: string): string => readSecret({ kind: 'file', path: secretFile(t, content) }, {});
   assert.equal(read('file-secret'), 'file-secret');
   assert.equal(read('file-secret\n'), 'file-secret');
@@ -51,13 +51,13 @@ test('from a file, without the line ends behind it', (t) => {
   assert.equal(read('x'.repeat(4096)).length, 4096);
 });
 
-test('what is read is redacted from then on', (t) => {
+test('a secret is redacted once it has been read', (t) => {
   readSecret({ kind: 'file', path: secretFile(t, 'only-in-this-file\n') }, {});
   readSecret({ kind: 'env', name: 'T' }, { T: 'only-in-this-variable' });
   assert.equal(redact('a only-in-this-file b only-in-this-variable'), 'a *** b ***');
 });
 
-test('a file that others can read is refused with the command that mends it', (t) => {
+test('a file that others can read is refused with the command that fixes it', (t) => {
   for (const mode of [0o640, 0o604, 0o644, 0o610, 0o602, 0o777]) {
     const path = secretFile(t, 'file-secret', mode);
     const text = refusal(() => readSecret({ kind: 'file', path }, {}));
@@ -67,7 +67,7 @@ test('a file that others can read is refused with the command that mends it', (t
   assert.equal(readSecret({ kind: 'file', path: secretFile(t, 'file-secret', 0o400) }, {}), 'file-secret');
 });
 
-test('missing, a folder, a device, empty, too large', (t) => {
+test('refuses a secret file that is missing, a directory, a device, empty or too large', (t) => {
   const dir = folder(t, {});
   mkdirSync(join(dir, 'folder'), { mode: 0o700 });
   const file = (path: string): string => refusal(() => readSecret({ kind: 'file', path }, {}));

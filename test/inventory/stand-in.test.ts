@@ -1,6 +1,6 @@
 /**
- * Tests the substitute inventory while files are broken: only containers stay protected about which the files say the same as
- * the last valid ones.
+ * Tests the substitute inventory that applies while files are invalid: a guest stays protected only if its settings equal
+ * those of the last valid inventory.
  */
 import assert from 'node:assert/strict';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -39,15 +39,15 @@ function after(t: TestContext, changes: Files, before: Record<string, string> = 
     if (text === null) rmSync(join(dir, name));
     else writeFileSync(join(dir, name), text);
   }
-  assert.throws(() => loadInventory(dir), 'it should be broken');
+  assert.throws(() => loadInventory(dir), 'the changed inventory must be invalid');
   const placesOf = (): { cluster: string; node: string }[] => [{ cluster: 'home', node: 'pve1' }];
-  assert.equal(readStoredInventory(state, state), null, 'that of another folder');
+  assert.equal(readStoredInventory(state, state), null, 'the stored inventory belongs to another directory');
   const kept = readStoredInventory(state, dir);
   assert.ok(kept);
   return buildFallbackInventory({ folder: readInventoryDirectory(dir), before: kept, env: {}, placesOf });
 }
 
-/** Sums an inventory up: `web, db; only watched: wiki`. */
+/** The guests that stay protected, then those whose protection is suspended: `web db | wiki`. */
 function summary({ guests, standIn: broken }: Inventory): string {
   const held = Object.keys(broken?.held ?? {});
   const names = Object.keys(guests).filter((name) => !held.includes(name));
@@ -56,73 +56,89 @@ function summary({ guests, standIn: broken }: Inventory): string {
 
 const TYPO = `cluster: home\ncontainers:\n  new: { vmid: 110, nodes: [pve2] }\n`;
 
-const CASES: readonly (readonly [name: string, changes: Files, goesOn: string])[] = [
-  ['one unfinished container beside the others', { 'new.yaml': TYPO }, 'web db wiki | '],
+const CASES: readonly (readonly [name: string, changes: Files, expected: string])[] = [
+  ['an unfinished new guest does not affect the others', { 'new.yaml': TYPO }, 'web db wiki | '],
   [
-    'a new one that is well is watched',
+    'a valid new guest is only observed',
     { 'new.yaml': `${TYPO}${container('blog', 111)}` },
     'web db wiki | blog',
   ],
   [
-    'a new one with the vmid of another is not',
+    'a new guest with the vmid of another is ignored',
     { 'new.yaml': `cluster: home\ncontainers:\n${container('blog', 101)}` },
     'web db wiki | ',
   ],
-  ['a typo in one entry', { 'home.yaml': HOME.replace('cleanup', 'cleanp') }, 'db wiki | web'],
   [
-    'a typo in what all inherit',
+    'a typo in one entry suspends only that guest',
+    { 'home.yaml': HOME.replace('cleanup', 'cleanp') },
+    'db wiki | web',
+  ],
+  [
+    'a typo in the defaults suspends all guests',
     { 'home.yaml': HOME.replace('storage: nas', 'storge: nas') },
     ' | web db wiki',
   ],
-  ['a bracket is missing', { 'home.yaml': HOME.replace('nodes: [pve2]', 'nodes: [pve2') }, ' | web db wiki'],
-  ['a bracket is missing in the other file', { 'more.yaml': `${MORE}    nodes: [pve2\n` }, 'web db | wiki'],
-  ['a file that was cut to nothing', { 'more.yaml': '' }, 'web db | wiki'],
-  ['a copy of a file', { 'home (copy).yaml': HOME }, 'web db wiki | '],
   [
-    'a copy in which one was changed',
+    'a syntax error in the cluster’s file suspends all guests',
+    { 'home.yaml': HOME.replace('nodes: [pve2]', 'nodes: [pve2') },
+    ' | web db wiki',
+  ],
+  [
+    'a syntax error in another file suspends only its guests',
+    { 'more.yaml': `${MORE}    nodes: [pve2\n` },
+    'web db | wiki',
+  ],
+  ['an emptied file suspends its guests', { 'more.yaml': '' }, 'web db | wiki'],
+  ['an identical copy of a file suspends no guest', { 'home (copy).yaml': HOME }, 'web db wiki | '],
+  [
+    'a copy of a file suspends the guest that differs in it',
     { 'home (copy).yaml': HOME.replace('vmid: 102', 'vmid: 104') },
     'web wiki | db',
   ],
-  ['an entry that is given twice', { 'home.yaml': `${HOME}${container('db', 104)}` }, 'web wiki | db'],
   [
-    'one was taken out, and another is wrong',
+    'a duplicate entry suspends that guest',
+    { 'home.yaml': `${HOME}${container('db', 104)}` },
+    'web wiki | db',
+  ],
+  [
+    'a removed guest is dropped although another entry is invalid',
     { 'home.yaml': HOME.replace(container('db', 102), ''), 'new.yaml': TYPO },
     'web wiki | ',
   ],
   [
-    'one was taken out, or is in the file that can not be read',
+    'a missing guest is only suspended while a file is unparsable',
     { 'home.yaml': HOME.replace(container('db', 102), ''), 'more.yaml': '{' },
     'web | db wiki',
   ],
   [
-    'the API is elsewhere',
+    'a changed endpoint suspends all guests',
     { 'home.yaml': HOME.replace('10.0.0.11', '10.0.0.14'), 'new.yaml': TYPO },
     ' | web db wiki',
   ],
   [
-    'the fence of their node',
+    'a changed fence device suspends the guests on its node',
     { 'home.yaml': HOME.replace('10.0.0.91', '10.0.0.93'), 'new.yaml': TYPO },
     ' | web db wiki',
   ],
   [
-    'the fence of another node',
+    'a changed fence device of another node suspends no guest',
     { 'home.yaml': HOME.replace('10.0.0.92', '10.0.0.93'), 'new.yaml': TYPO },
     'web db wiki | ',
   ],
   [
-    'another program under the same name',
+    'a changed hook program suspends all guests',
     { 'hooks/tell': '#!/bin/sh\nrm -rf /\n', 'new.yaml': TYPO },
     ' | web db wiki',
   ],
-  ['a program is gone', { 'hooks/tell': null }, ' | web db wiki'],
+  ['a missing hook program suspends all guests', { 'hooks/tell': null }, ' | web db wiki'],
 ];
 
-for (const [name, changes, goesOn] of CASES)
+for (const [name, changes, expected] of CASES)
   test(name, (t) => {
-    assert.equal(summary(after(t, changes)), goesOn);
+    assert.equal(summary(after(t, changes)), expected);
   });
 
-test('nothing is tidied up, no vote is lowered, and people are told as before', (t) => {
+test('the substitute inventory disables cleanup and lowering votes, and keeps notifications', (t) => {
   const votes = HOME.replace('nodes:\n', 'shell: local\nlowerVotes: after-fence\nnodes:\n');
   const notify = 'notify: { to: [ntfy: "https://ntfy.example.org/home"] }\n';
   const before = { ...FILES, 'home.yaml': votes, 'notify.yaml': notify };
@@ -132,7 +148,7 @@ test('nothing is tidied up, no vote is lowered, and people are told as before', 
   assert.equal(told.to.length, 1);
 });
 
-test('what has changed is watched as it is written now, if that is well', (t) => {
+test('a changed guest is observed with its new settings if they are valid', (t) => {
   const moved = HOME.replace(container('db', 102), container('db', 102).replace('10.0.0.53', '10.0.0.54'));
   const { guests, standIn: broken } = after(t, { 'home.yaml': moved, 'new.yaml': TYPO });
   assert.deepEqual(Object.keys(broken?.held ?? {}), ['db']);
@@ -140,7 +156,7 @@ test('what has changed is watched as it is written now, if that is well', (t) =>
   assert.match(broken?.why ?? '', /new\.yaml:3:3: containers\.new\.checks: is missing → /);
 });
 
-test('what is remembered holds no comment', (t) => {
+test('the stored inventory contains no comments', (t) => {
   const dir = folder(t, { ...FILES, 'more.yaml': `# the password is hunter2\n${MORE}` });
   assert.doesNotMatch(
     JSON.stringify(lastValidSnapshot(readInventoryDirectory(dir), loadInventory(dir))),

@@ -10,7 +10,7 @@ function standbyOf(t: TestContext, text: string): unknown {
   return loadInventory(folder(t, { 'a.yaml': text }), { env: {} }).guests['dns']?.standby;
 }
 
-test('a standby is kept where the inventory says, or where its defaults do', (t) => {
+test('a standby is configured by the guest’s entry or by the defaults', (t) => {
   const pve2 = { target: { cluster: 'home', node: 'pve2' } };
   assert.deepEqual(
     standbyOf(t, `${HEAD}containers:\n${container('dns', 101, '    standby: { node: pve2 }\n')}`),
@@ -19,7 +19,7 @@ test('a standby is kept where the inventory says, or where its defaults do', (t)
   assert.deepEqual(standbyOf(t, `${INHERITED}containers:\n${container('dns', 101)}`), pve2);
 });
 
-test('one container does without what the others have: off, other nodes, the same vmid', (t) => {
+test('the default standby does not apply with standby: off, other nodes, same-vmid or mode observe', (t) => {
   for (const own of ['standby: off', 'nodes: [pve3]', 'failover: { identity: same-vmid }', 'mode: observe'])
     assert.equal(
       standbyOf(t, `${INHERITED}${SHELL}containers:\n${container('dns', 101, `    ${own}\n`)}`),
@@ -28,7 +28,7 @@ test('one container does without what the others have: off, other nodes, the sam
     );
 });
 
-test('what can never hold is said where it is written', (t) => {
+test('an impossible standby setting is reported at its location', (t) => {
   const wrong: readonly (readonly [own: string, message: RegExp])[] = [
     ['standby: { node: pve9 }', /standby\.node {2}no failover goes to pve9 {2}add it to nodes, or name one/],
     [
@@ -43,7 +43,7 @@ test('what can never hold is said where it is written', (t) => {
   }
 });
 
-test('a node that is silent is taken for dead sooner where a standby waits, unless the inventory says when', (t) => {
+test('a standby shortens the node grace period, unless the inventory sets it', (t) => {
   const graceOf = (own: string): number | undefined =>
     loadInventory(
       folder(t, {

@@ -1,4 +1,4 @@
-/** Tests users, roles and tokens that root makes by API: the answers as measured on 9.2, and the rights of the new token. */
+/** Tests users, roles and tokens that root creates by API: the responses as measured on 9.2, and the new token's privileges. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import * as z from 'zod';
@@ -32,7 +32,7 @@ async function asRoot(t: TestContext, pve: 8 | 9 = 9) {
   return { lab, ask, root };
 }
 
-test('what exists already is refused as a genuine cluster does', async (t) => {
+test('creating an existing account object is refused as on a real cluster', async (t) => {
   const { root, ask } = await asRoot(t);
   const twice = async (path: string, form: Form): Promise<unknown> => {
     assert.equal((await root('POST', path, form))[0], 200);
@@ -77,7 +77,7 @@ test('what exists already is refused as a genuine cluster does', async (t) => {
   assert.equal((await ask('GET', '/version', {}, headers)).status, 401);
 });
 
-test('a role can’t hold what that release does not know', async (t) => {
+test('a role cannot contain a privilege that the release does not have', async (t) => {
   for (const [pve, privs] of [
     [8, 'VM.GuestAgent.Audit'],
     [9, 'VM.Monitor'],

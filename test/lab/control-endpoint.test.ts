@@ -10,7 +10,7 @@ import { tcp, temporaryFolder } from './sockets.ts';
 
 const TOKEN = 'a'.repeat(64);
 
-/** Makes a wait that never ends a failure. */
+/** Turns an endless wait into a failure. */
 const timeout = 20_000;
 
 interface Started {
@@ -61,7 +61,7 @@ async function start(t: TestContext): Promise<Started> {
   return { lab, dir, control, settled: () => settled };
 }
 
-test('every verb does its one thing to what is named, and says so', { timeout }, async (t) => {
+test('each verb acts on the named target and reports what it did', { timeout }, async (t) => {
   const { lab, dir, settled } = await start(t);
   const client = await connectLab(dir);
   const said: Record<string, string> = {};
@@ -114,7 +114,7 @@ test('every verb does its one thing to what is named, and says so', { timeout },
   }
 });
 
-test("mend with a node's name mends its network and its API", { timeout }, async (t) => {
+test('mend with a node name restores its network and its API', { timeout }, async (t) => {
   const { lab, dir } = await start(t);
   const client = await connectLab(dir);
   await client.perform('cut', 'pve1');
@@ -122,24 +122,20 @@ test("mend with a node's name mends its network and its API", { timeout }, async
   assert.deepEqual(lab.calls, ['cut pve1', 'mend-network pve1', 'unhang pve1']);
 });
 
-test(
-  'a node that was never off is not revived: what is said tells how it comes back',
-  { timeout },
-  async (t) => {
-    const { lab, dir } = await start(t);
-    const client = await connectLab(dir);
-    await client.perform('cut', 'pve1');
-    assert.match(
-      await client.perform('revive', 'pve1'),
-      /never off, only cut off the network: `lab mend pve1`/,
-    );
-    assert.match(await client.perform('revive', 'pve2'), /^pve2 is on already$/);
-    assert.deepEqual(lab.calls, ['cut pve1']);
-  },
-);
+test('revive of a node that was never off explains how to recover it', { timeout }, async (t) => {
+  const { lab, dir } = await start(t);
+  const client = await connectLab(dir);
+  await client.perform('cut', 'pve1');
+  assert.match(
+    await client.perform('revive', 'pve1'),
+    /never off, only cut off the network: `lab mend pve1`/,
+  );
+  assert.match(await client.perform('revive', 'pve2'), /^pve2 is on already$/);
+  assert.deepEqual(lab.calls, ['cut pve1']);
+});
 
 test(
-  'a name that the lab does not have is an input error that lists the right ones; nothing is done',
+  'an unknown name is an input error that lists the valid names and changes nothing',
   { timeout },
   async (t) => {
     const { lab, dir } = await start(t);
@@ -163,7 +159,7 @@ test(
   },
 );
 
-test('a hostname that several copies have does not say which one to start', { timeout }, async (t) => {
+test('start refuses a hostname that several copies share', { timeout }, async (t) => {
   const { lab, dir } = await start(t);
   const client = await connectLab(dir);
   await assert.rejects(client.perform('start-by-hand', 'dns'), {
@@ -175,7 +171,7 @@ test('a hostname that several copies have does not say which one to start', { ti
   assert.deepEqual(lab.calls, ['start 1000101']);
 });
 
-test('the QDevice goes and comes back, and nothing else can be done to it', { timeout }, async (t) => {
+test('the QDevice can be killed and restored, and fill is refused for it', { timeout }, async (t) => {
   const { lab, dir } = await start(t);
   const client = await connectLab(dir);
   await assert.rejects(client.perform('kill', 'qdevice'), /the lab has no node qdevice/);
@@ -186,7 +182,7 @@ test('the QDevice goes and comes back, and nothing else can be done to it', { ti
   assert.deepEqual(lab.calls, ['qdevice away', 'qdevice votes']);
 });
 
-test('status is everything that the lab reports', { timeout }, async (t) => {
+test('status returns the lab’s full report', { timeout }, async (t) => {
   const { lab, dir } = await start(t);
   lab.setPlug('pve1', 'off');
   const status = await (await connectLab(dir)).status();
@@ -197,7 +193,7 @@ test('status is everything that the lab reports', { timeout }, async (t) => {
   assert.deepEqual([status.pid, status.startedAt, status.speed], [process.pid, 5, 2]);
 });
 
-test('without the token nothing is told and nothing is done', { timeout }, async (t) => {
+test('a request without the token reveals and changes nothing', { timeout }, async (t) => {
   const { lab, control } = await start(t);
   for (const authorization of ['', `Bearer ${'b'.repeat(64)}`, TOKEN]) {
     for (const [method, path] of [
@@ -213,7 +209,7 @@ test('without the token nothing is told and nothing is done', { timeout }, async
   assert.deepEqual(lab.calls, []);
 });
 
-test('what it does not know, or only knows as POST, is refused', { timeout }, async (t) => {
+test('refuses unknown paths, and GET for actions that need POST', { timeout }, async (t) => {
   const { lab, control } = await start(t);
   const headers = { authorization: `Bearer ${TOKEN}` };
   for (const [method, path] of [
@@ -226,7 +222,7 @@ test('what it does not know, or only knows as POST, is refused', { timeout }, as
   assert.deepEqual(lab.calls, []);
 });
 
-test("a fault of the lab's own is a failure, not an input error", { timeout }, async (t) => {
+test('an internal error of the lab is a failure, not an input error', { timeout }, async (t) => {
   const { lab, dir } = await start(t);
   lab.kill = () => {
     throw new TypeError('x is undefined');
@@ -239,7 +235,7 @@ test("a fault of the lab's own is a failure, not an input error", { timeout }, a
   });
 });
 
-test('down ends the lab, answers, and only then stops listening', { timeout }, async (t) => {
+test('down ends the lab and responds before it stops listening', { timeout }, async (t) => {
   const { lab, dir, control } = await start(t);
   const client = await connectLab(dir);
   assert.equal(await client.down(), 'the lab is down');

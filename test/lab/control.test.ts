@@ -13,7 +13,7 @@ import type { LabControl } from '../../lib/lab/types.ts';
 import { callHttps, freeBase, occupy, tcp, temporaryFolder, type Answer } from './sockets.ts';
 
 const SPEED = 100;
-/** Ends a wait for the lab, if it never gets there. */
+/** Ends a wait for the lab that would otherwise never finish. */
 const timeout = 20_000;
 
 async function start(t: TestContext, dir?: string, portBase?: number): Promise<RunningLab> {
@@ -69,7 +69,7 @@ function apiIsUp(lab: LabControl, name: string): boolean {
 
 const version = z.looseObject({ version: z.string() });
 
-test('a started lab answers on all its ports, with the token and the CA that it has written', async (t) => {
+test('a started lab responds on all its ports, with the token and the CA that it has written', async (t) => {
   const lab = await start(t);
   for (const node of ['pve1', 'pve2', 'pve3']) data(await api(lab, node, '/version'), version);
   const { pve1, plugs, nas, dns, web, wiki, db } = lab.ports;
@@ -94,7 +94,7 @@ test('a started lab answers on all its ports, with the token and the CA that it 
   assert.deepEqual([status.problems, status.violations], [[], []]);
 });
 
-test('the ports are the ones that the inventory for the same base names', async (t) => {
+test('the ports match those of the inventory for the same port base', async (t) => {
   const base = await freeBase();
   const lab = await start(t, undefined, base);
   const inventory = exampleInventory(base);
@@ -102,7 +102,7 @@ test('the ports are the ones that the inventory for the same base names', async 
     assert.ok(inventory.includes(`127.0.0.1:${port}`), name);
 });
 
-test('a second lab in the same folder is refused, and the first one goes on', async (t) => {
+test('a second lab in the same directory is refused, and the first keeps running', async (t) => {
   const lab = await start(t);
   await assert.rejects(labUp({ dir: lab.dir, speed: 1, portBase: await freeBase() }), LockedError);
   data(await api(lab, 'pve1', '/version'), version);
@@ -132,7 +132,7 @@ test('down frees everything; the next lab has the same token and certificate', a
   data(await api(again, 'pve1', '/version'), version);
 });
 
-test('a taken port is told, and nothing is left behind', async (t) => {
+test('a port in use is reported, and nothing is left behind', async (t) => {
   const base = await freeBase();
   const ports = examplePorts(base);
   await occupy(t, ports.wiki);
@@ -151,7 +151,7 @@ test('a taken port is told, and nothing is left behind', async (t) => {
   await assert.rejects(connectLab(dir), InputError);
 });
 
-test('a speed, port base or folder that will not do is an input error', async (t) => {
+test('an invalid speed, port base or directory is an input error', async (t) => {
   const dir = await temporaryFolder(t);
   for (const wrong of [
     { speed: 0 },
@@ -172,7 +172,7 @@ test(
     const client = await connectLab(dir);
     assert.equal(await client.perform('kill', 'pve1'), 'pve1 has lost power');
     await until(running, () => !apiIsUp(lab, 'pve1'));
-    // The address is silent, like one that nobody has.
+    // The address does not respond, like an unassigned one.
     const answer = api(running, 'pve1', '/version').then(
       () => 'an answer',
       () => 'an end',
@@ -187,7 +187,7 @@ test(
   },
 );
 
-test('the plug takes the power of its node', { timeout }, async (t) => {
+test('switching a plug off powers off its node', { timeout }, async (t) => {
   const running = await start(t);
   const { lab, ports } = running;
   const url = `http://127.0.0.1:${ports['plugs']}/plug/pve3/relay`;
@@ -198,7 +198,7 @@ test('the plug takes the power of its node', { timeout }, async (t) => {
   assert.equal(await tcp(ports['wiki'] ?? 0), 'ECONNREFUSED');
 });
 
-test('a service breaks and is mended while its container runs on', { timeout }, async (t) => {
+test('a service can be broken and repaired while its container keeps running', { timeout }, async (t) => {
   const running = await start(t);
   const { lab, dir, ports } = running;
   const client = await connectLab(dir);
@@ -210,7 +210,7 @@ test('a service breaks and is mended while its container runs on', { timeout }, 
 });
 
 test(
-  'a container started and stopped by hand goes through status and socket alike',
+  'a manual start or stop of a container shows in both the status and its socket',
   { timeout },
   async (t) => {
     const running = await start(t);
@@ -226,7 +226,7 @@ test(
 );
 
 test(
-  "with the least privileges a dead node's container is restored elsewhere and answers at its address",
+  'minimal privileges suffice to restore a failed node’s container elsewhere, where it responds at its address',
   { timeout },
   async (t) => {
     const running = await start(t);

@@ -87,7 +87,7 @@ test('the boot hold keeps the original stopped, and other guests start after 15 
   assert.ok(at('CT 102 (web) started') - at('quorum regained') >= 15_000);
 });
 
-test('a start by hand beside the outdated original is not the known risk', async () => {
+test('a manual start beside the outdated original does not count as the known risk', async () => {
   const bench = await afterFailoverAndPowerCut();
   await boot(bench, 3 * MINUTE_MS, ['pve1'], ['pve2', 'pve3']);
   await bench.clock.run(bench.lab.stopByHand(201));
@@ -98,7 +98,7 @@ test('a start by hand beside the outdated original is not the known risk', async
   );
 });
 
-test('with a QDevice the outdated node gets quorum alone, hold or not, and shows its old configs', async () => {
+test('with a QDevice the outdated node gets quorum alone, even with the boot hold, and shows its old configs', async () => {
   const bench = await afterFailoverAndPowerCut({ world: WITH_QDEVICE });
   bench.lab.setBootHold('pve1', true);
   await boot(bench, 0, ['pve1']);
@@ -112,7 +112,7 @@ for (const [minutes, configs] of [
   [7, [101]],
 ] as const)
   for (const place of ['memory', 'a directory'])
-    test(`after ${minutes} minutes alone the database with more writes wins whole (in ${place})`, async () => {
+    test(`after ${minutes} minutes alone, the database with more writes replaces the other (in ${place})`, async () => {
       const configDir = place === 'memory' ? {} : { configDir: scratchFolder('databases') };
       const bench = await afterFailoverAndPowerCut({ world: WITH_QDEVICE, ...configDir });
       await boot(bench, minutes * MINUTE_MS, ['pve1'], ['pve2']);

@@ -36,7 +36,7 @@ async function get(
   };
 }
 
-test('undici.request works through it: status, reason phrase, headers, body', async () => {
+test('undici.request returns status, reason phrase, headers and body through the dispatcher', async () => {
   const { bench, dispatcher } = made();
   const version = await bench.clock.run(get(dispatcher, '/api2/json/version'));
   assert.deepEqual(
@@ -55,7 +55,7 @@ test('undici.request works through it: status, reason phrase, headers, body', as
   assert.deepEqual([dead.status, dead.text, dead.body], [595, 'No route to host', '']);
 });
 
-test('a body and a query arrive', async () => {
+test('the request body and query reach the lab', async () => {
   const { bench, dispatcher } = made();
   const answer = await bench.clock.run(
     request(`${ORIGIN}/api2/json/nodes/pve1/lxc/101/config`, {
@@ -78,7 +78,7 @@ test('a body and a query arrive', async () => {
   assert.deepEqual(await bench.clock.run(next.body.json()), { data: '555' });
 });
 
-test('there is no way to a dead endpoint, a cut one never answers until the caller gives up', async () => {
+test('a failed endpoint is unreachable, and a disconnected one hangs until the caller aborts', async () => {
   const { bench, dispatcher } = made();
   bench.lab.cut('pve1');
   const before = bench.clock.now();
@@ -91,7 +91,7 @@ test('there is no way to a dead endpoint, a cut one never answers until the call
   await assert.rejects(bench.clock.run(get(dispatcher, '/api2/json/version')), { code: 'EHOSTUNREACH' });
 });
 
-test('handlers of the new style are served in order, and may abort', async () => {
+test('new-style handlers are called in order, and may abort', async () => {
   const { bench, dispatcher } = made();
   const calls: string[] = [];
   const options = {
@@ -129,7 +129,7 @@ test('handlers of the new style are served in order, and may abort', async () =>
   assert.equal((await bench.clock.run(aborted)).message, 'changed my mind');
 });
 
-test('it can be closed and composed like any dispatcher', async () => {
+test('the dispatcher can be closed and composed like any other', async () => {
   const { bench, dispatcher } = made();
   assert.equal(typeof dispatcher.compose, typeof new Agent().compose);
   bench.lab.cut('pve1');

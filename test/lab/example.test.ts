@@ -13,7 +13,7 @@ test('the committed inventory is the one for port base 18000', async () => {
   assert.equal(await readFile('inventory/example/home.yaml', 'utf8'), exampleInventory(18_000));
 });
 
-test('with another port base it is the same inventory on other ports', () => {
+test('another port base changes only the ports of the inventory', () => {
   const moved = exampleInventory(23_000);
   assert.ok(!moved.includes('127.0.0.1:18'));
   assert.equal(moved.replaceAll('127.0.0.1:23', '127.0.0.1:18'), exampleInventory(18_000));
@@ -27,7 +27,7 @@ test('all ports differ, and lie within 100 of the base', () => {
   for (const port of ports) assert.ok(port > 18_000 && port < 18_100, String(port));
 });
 
-test('a port base without room is refused', () => {
+test('a port base with too few ports above it is refused', () => {
   for (const base of [80, 65_500, 18_000.5, Number.NaN]) assert.throws(() => examplePorts(base), InputError);
 });
 
@@ -45,7 +45,7 @@ const Inventory = z.object({
   ),
 });
 
-test('the inventory names what is in the world: cluster, nodes, containers, other nodes as targets', () => {
+test('the inventory matches the world’s cluster, nodes and containers, with the other nodes as targets', () => {
   const inventory = Inventory.parse(parse(exampleInventory(18_000)));
   assert.equal(inventory.cluster, world.cluster);
   const nodes = world.nodes.map(({ name }) => name);
@@ -71,7 +71,7 @@ test('every service of the world has a check at its address', () => {
   }
 });
 
-test('no address that the lab tells leads off this machine: `init` follows them all', () => {
+test('every address that the lab reports is local, because `init` connects to all of them', () => {
   const told = [
     ...world.nodes.map(({ ip }) => ip),
     ...world.containers.flatMap(({ ip = '', services = [] }) => [ip, ...services.map(({ host }) => host)]),
@@ -89,7 +89,7 @@ test('the hook that the inventory names can be executed', async () => {
   for (const hook of hooks) await access(`inventory/example/${hook}`, constants.X_OK);
 });
 
-test('the token may do what the facts list as enough, and nothing else', () => {
+test('the token has exactly the documented minimal privileges', () => {
   const storage = ['Datastore.Audit', 'Datastore.AllocateSpace'];
   assert.deepEqual(
     world.tokens.map(({ privileges }) => privileges),
@@ -110,14 +110,14 @@ test('the token may do what the facts list as enough, and nothing else', () => {
         '/storage/nas': storage,
         '/sdn/zones/localnetwork': ['SDN.Use'],
         '/mapping': ['Mapping.Use'],
-        // These are for test copies only.
+        // These are for test restores only.
         '/pool/proxwarden-drill': ['VM.Config.Network', 'VM.Config.Disk', 'VM.GuestAgent.Unrestricted'],
       },
     ],
   );
 });
 
-test('every container has a backup of four hours and one of 28, and restores in two to four seconds', () => {
+test('every container has backups that are 4 and 28 hours old, and restores in 2 to 4 seconds', () => {
   for (const { vmid, diskMiB = 0 } of world.containers) {
     const ages = (world.backups ?? [])
       .filter((backup) => backup.vmid === vmid)

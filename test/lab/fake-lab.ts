@@ -1,4 +1,4 @@
-/** A lab without a world. Tests set its answers. */
+/** A lab without a world. Tests set its responses. */
 import {
   LabUnreachable,
   type LabControl,
@@ -19,7 +19,7 @@ export class FakeLab implements LabControl {
   containers: LabStatus['containers'] = [];
   backups: LabStatus['backups'] = [];
   nodes: NodeStatus[];
-  /** The answer of a node that can be reached. */
+  /** The response of a node that can be reached. */
   reply: (request: LabRequest) => Promise<LabResponse> = async () => ({
     status: 200,
     statusText: 'OK',
@@ -40,13 +40,13 @@ export class FakeLab implements LabControl {
     }));
   }
 
-  /** Changes one node and tells everybody. */
+  /** Changes one node and notifies all listeners. */
   set(name: string, change: Partial<NodeStatus>): void {
     this.nodes = this.nodes.map((node) => (node.name === name ? { ...node, ...change } : node));
     this.changed();
   }
 
-  /** Changes the running copies and tells everybody. */
+  /** Changes the running copies and notifies all listeners. */
   run(...copies: RunningCopy[]): void {
     this.copies = copies;
     this.changed();

@@ -7,7 +7,7 @@ async function configNode(bench: Bench, vmid: number): Promise<unknown> {
   return guests.find((guest) => guest['vmid'] === vmid)?.['node'];
 }
 
-test('the inert guard: the config stays, the node returns and does not start it; without the entry it stays stopped', async () => {
+test('an autostart block leaves the config in place and keeps the guest stopped on the returning node, also after its removal', async () => {
   const bench = new Bench();
   bench.lab.kill('pve1');
   const asked = bench.clock.now();
@@ -37,7 +37,7 @@ test('the inert guard: the config stays, the node returns and does not start it;
   assert.deepEqual([current['status'], current['ha']], ['stopped', { managed: 0 }]);
 });
 
-test('a plain entry is not inert: the config moves to a live node after about 70 s, stopped', async () => {
+test('a plain HA entry moves the config to an online node after about 70 s, and leaves the guest stopped', async () => {
   const bench = new Bench();
   bench.lab.kill('pve1');
   await bench.clock.advance(20_000);
@@ -56,7 +56,7 @@ test('a plain entry is not inert: the config moves to a live node after about 70
   );
 });
 
-test("anybody's start on a guarded container sets the entry to started and runs it", async () => {
+test('starting a container with an autostart block sets its HA entry to started and runs it', async () => {
   const bench = new Bench();
   await bench.task('pve1', 'POST', '/nodes/pve1/lxc/101/status/stop');
   await bench.data('pve1', 'POST', '/cluster/ha/resources', { sid: 'ct:101', state: 'disabled' });
@@ -70,7 +70,7 @@ test("anybody's start on a guarded container sets the entry to started and runs 
   assert.equal(entry['state'], 'started');
 });
 
-test('stop on a copy that is guarded since its node was cut off says OK, and it runs on until the entry is gone', async () => {
+test('a stop of a copy that was blocked while its node was disconnected returns OK, but has no effect until the entry is removed', async () => {
   const bench = new Bench();
   bench.lab.cut('pve1');
   await bench.clock.advance(20_000);
@@ -92,7 +92,7 @@ test('stop on a copy that is guarded since its node was cut off says OK, and it 
   assert.ok(!bench.runs().includes('pve1/101'));
 });
 
-test('a running container that is enrolled as stopped is stopped; an ignored entry guards nothing', async () => {
+test('a running container that is added to HA as stopped is stopped; an ignored entry blocks nothing', async () => {
   const bench = new Bench();
   await bench.data('pve1', 'POST', '/cluster/ha/resources', { sid: 'ct:101', state: 'stopped' });
   await bench.data('pve1', 'POST', '/cluster/ha/resources', { sid: 'ct:102', state: 'ignored' });
@@ -105,7 +105,7 @@ test('a running container that is enrolled as stopped is stopped; an ignored ent
   assert.ok(bench.runs().includes('pve2/102'));
 });
 
-test('9.x: rules in place of groups; the entry first, and a strict rule keeps the config on its dead node', async () => {
+test('9.x: rules replace groups, need the entry first, and keep the config on its failed node if strict', async () => {
   const bench = new Bench({ world: { ...WORLD, version: '9.1.2' } });
   const rule = { rule: 'r1', type: 'node-affinity', nodes: 'pve1', resources: 'ct:101', strict: 1 };
   bench.lab.kill('pve1');
@@ -133,7 +133,7 @@ test('9.x: rules in place of groups; the entry first, and a strict rule keeps th
   assert.equal(await configNode(bench, 101), 'pve2');
 });
 
-test('9.x: an entry that is deleted is taken out of the rules, unless purge=0', async () => {
+test('9.x: a deleted entry is removed from the rules, unless purge=0', async () => {
   const bench = new Bench({ world: { ...WORLD, version: '9.1.2' } });
   const rules = async (): Promise<unknown[]> =>
     list(await bench.data('pve2', 'GET', '/cluster/ha/rules')).map((one) => one['rule']);
@@ -153,7 +153,7 @@ test('9.x: an entry that is deleted is taken out of the rules, unless purge=0', 
   }
 });
 
-test('9.x, HA disarmed: with resource-mode=ignore a guarded container starts with its node, with freeze it does not', async () => {
+test('9.x, HA disarmed: a blocked container starts with its node under resource-mode=ignore, but not under freeze', async () => {
   for (const [mode, runs] of [
     ['ignore', true],
     ['freeze', false],
@@ -176,7 +176,7 @@ test('9.x, HA disarmed: with resource-mode=ignore a guarded container starts wit
   }
 });
 
-test('8.4 knows no rules', async () => {
+test('8.4 has no HA rules', async () => {
   const bench = new Bench();
   const answer = await bench.call('pve2', 'GET', '/cluster/ha/rules');
   assert.deepEqual(
@@ -191,7 +191,7 @@ async function haStatus(bench: Bench, id: string): Promise<Record<string, unknow
   return all.find((one) => one['id'] === id);
 }
 
-test('a container that was enrolled before its node died is fenced after 69 s and moved after 139 s', async () => {
+test('a container that was in HA before its node failed is fenced after 69 s and moved after 139 s', async () => {
   const bench = new Bench();
   await bench.data('pve1', 'POST', '/cluster/ha/resources', { sid: 'ct:101', state: 'started' });
   await bench.clock.advance(20_000);
@@ -208,7 +208,7 @@ test('a container that was enrolled before its node died is fenced after 69 s an
   assert.equal(await configNode(bench, 101), 'pve2');
 });
 
-test('the CRM has a dead node’s entry as queued, to be stopped, and stopped; a plain one is moved by then', async () => {
+test('the CRM shows a failed node’s entry as queued, then to be stopped, then stopped; a plain entry has moved by then', async () => {
   const bench = new Bench();
   bench.lab.kill('pve1');
   await bench.clock.advance(20_000);
@@ -231,7 +231,7 @@ test('the CRM has a dead node’s entry as queued, to be stopped, and stopped; a
   ]);
 });
 
-test('the node that receives a config has an active LRM: cut off, it resets itself with everything on it', async () => {
+test('a node that receives a config has an active LRM, and resets itself with all its guests when disconnected', async () => {
   const bench = new Bench();
   bench.lab.kill('pve1');
   await bench.clock.advance(20_000);
@@ -251,7 +251,7 @@ test('the node that receives a config has an active LRM: cut off, it resets itse
   assert.ok(!bench.runs().includes('pve2/102'));
 });
 
-test('an entry whose node is back before the CRM gives up makes its LRM active, a guard, too; later it does not', async () => {
+test('an entry, even an autostart block, activates the LRM only if its node returns before the CRM gives up', async () => {
   for (const [form, waitMs, word] of [
     [{}, 15_000, /^pve1 \(active/],
     [{ group: 'g1' }, 15_000, /^pve1 \(active/],
@@ -270,12 +270,12 @@ test('an entry whose node is back before the CRM gives up makes its LRM active, 
   }
 });
 
-test('a person at the GUI goes through the HA manager, too', async () => {
+test('a manual action in the GUI also goes through the HA manager', async () => {
   const bench = new Bench();
   await bench.task('pve1', 'POST', '/nodes/pve1/lxc/101/status/stop');
   await bench.data('pve1', 'POST', '/cluster/ha/resources', { sid: 'ct:101', state: 'disabled' });
   await bench.clock.run(bench.lab.startByHand(101));
-  assert.ok(!bench.runs().includes('pve1/101'), 'it is only a wish');
+  assert.ok(!bench.runs().includes('pve1/101'), 'the action is only a request to the HA manager');
   await bench.clock.advance(20_000);
   assert.ok(bench.runs().includes('pve1/101'));
   await bench.clock.run(bench.lab.stopByHand(101));
@@ -300,7 +300,7 @@ test('entries, groups and rules are written with Sys.Console on /, and read with
   }
 });
 
-test('maintenance mode of a node is in the manager’s status, stays while it is down, and is refused for one that is', async () => {
+test('maintenance mode shows in the manager’s status, persists while the node is down, and cannot be set on a node that is down', async () => {
   const bench = new Bench();
   const said = async () =>
     record(record(await bench.data('pve2', 'GET', '/cluster/ha/status/manager_status'))['manager_status']);

@@ -13,7 +13,7 @@ async function current(bench: Bench, node: string, vmid: number): Promise<unknow
   return record(await bench.data(node, 'GET', `/nodes/${node}/lxc/${vmid}/status/current`))['status'];
 }
 
-test('a hung node: 596 after thirty seconds from the others, silence from itself, online for the cluster', async () => {
+test('a hung node stays online and does not respond, and other nodes return 596 for it after 30 s', async () => {
   const bench = new Bench();
   bench.lab.hang('pve1');
   await assert.rejects(
@@ -33,7 +33,7 @@ test('a hung node: 596 after thirty seconds from the others, silence from itself
   assert.equal((await bench.call('pve2', 'GET', '/nodes/pve1/status')).status, 200);
 });
 
-test('what was asked of a hung node is done when it goes on, though the caller has been told 596', async () => {
+test('a hung node carries out pending requests when it resumes, although the caller got 596', async () => {
   const bench = new Bench();
   bench.lab.hang('pve1');
   assert.equal((await bench.call('pve2', 'POST', '/nodes/pve1/lxc/101/status/stop')).status, 596);
@@ -44,7 +44,7 @@ test('what was asked of a hung node is done when it goes on, though the caller h
   assert.ok(!bench.runs().includes('pve1/101'));
 });
 
-test('a node that loses power while it hangs has forgotten what it was asked', async () => {
+test('a hung node that loses power drops its pending requests', async () => {
   const bench = new Bench();
   bench.lab.hang('pve1');
   await assert.rejects(bench.call('pve1', 'POST', '/nodes/pve1/lxc/101/status/stop'));
@@ -54,7 +54,7 @@ test('a node that loses power while it hangs has forgotten what it was asked', a
   assert.ok(bench.runs().includes('pve1/101'), 'autostarted, not stopped');
 });
 
-test('cluster/resources shows what pvestatd last saw: up to ten seconds old, while the node itself knows better', async () => {
+test('cluster/resources lags the node’s own status by up to 10 s', async () => {
   const bench = new Bench();
   await bench.clock.advance(11_000);
   assert.equal(await statusInList(bench, 'pve2', 101), 'running');
@@ -66,7 +66,7 @@ test('cluster/resources shows what pvestatd last saw: up to ten seconds old, whi
   assert.equal(await statusInList(bench, 'pve2', 101), 'stopped');
 });
 
-test('a copy that was just restored is in the list, and unknown', async () => {
+test('a newly restored copy is listed with status unknown', async () => {
   const bench = new Bench();
   const volid = list(await bench.data('pve1', 'GET', '/nodes/pve1/storage/nas/content')).find(
     (one) => one['vmid'] === 101,

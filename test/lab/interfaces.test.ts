@@ -24,7 +24,7 @@ async function interfaces(bench: Bench, node: string, vmid: number): Promise<unk
   return entries;
 }
 
-test('interfaces: the configured address, or what DHCP gives to the MAC; nothing while the link is down', async () => {
+test('interfaces shows the configured or DHCP address, and none while the link is down', async () => {
   const hwaddr = 'bc:24:11:00:00:99';
   const bench = new Bench({
     world: {
@@ -58,7 +58,7 @@ test('interfaces: the configured address, or what DHCP gives to the MAC; nothing
   assert.deepEqual(await interfaces(bench, 'pve3', 103), [LO]);
 });
 
-test('interfaces of a stopped container, and of one that is not there', async () => {
+test('interfaces is null for a stopped container, and an error for a missing one', async () => {
   const bench = new Bench();
   await bench.task('pve1', 'POST', '/nodes/pve1/lxc/101/status/stop');
   assert.equal(await bench.data('pve1', 'GET', '/nodes/pve1/lxc/101/interfaces'), null);

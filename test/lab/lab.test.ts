@@ -19,7 +19,7 @@ async function seenFrom(bench: Bench, viewer: string): Promise<string[]> {
     .map((entry) => String(entry['name']));
 }
 
-test('the usual life of a container: stop, start, config, both refused when they make no sense', async () => {
+test('a container can be stopped, started and configured, and a redundant stop or start is refused', async () => {
   const bench = new Bench();
   assert.equal((await bench.task('pve3', 'POST', '/nodes/pve1/lxc/101/status/stop')).exitstatus, 'OK');
   assert.deepEqual(bench.runs(), ['pve2/102', 'pve3/103']);
@@ -40,7 +40,7 @@ test('the usual life of a container: stop, start, config, both refused when they
   );
 });
 
-test('while a container starts, its node says nothing of its state nor of its list, and all else at once', async () => {
+test('while a container starts, its node delays status and list requests, and responds to all others at once', async () => {
   const bench = new Bench({ world: { ...WORLD, startSeconds: 20 } });
   const took = async (path: string): Promise<number> => {
     const asked = bench.clock.now();
@@ -58,7 +58,7 @@ test('while a container starts, its node says nothing of its state nor of its li
   assert.equal(await took('/nodes/pve1/lxc'), 20_000);
 });
 
-test('a dead node: seen offline after eight seconds, calls to it fail as recorded, its guests turn unknown after 297 s', async () => {
+test('a failed node is offline after 8 s, calls to it fail as recorded, and its guests turn unknown after 297 s', async () => {
   const bench = new Bench();
   bench.lab.kill('pve1');
   assert.deepEqual(bench.runs(), ['pve2/102', 'pve3/103']);
@@ -103,7 +103,7 @@ test('a dead node: seen offline after eight seconds, calls to it fail as recorde
   assert.equal(taken.statusText, "CT 101 already exists on node 'pve1'");
 });
 
-test('a copy with another vmid, then the original returns by itself: the lab records a violation, once', async () => {
+test('the lab records one violation when an original autostarts beside a copy with another vmid', async () => {
   const bench = new Bench();
   bench.lab.kill('pve1');
   await bench.clock.advance(20_000);
@@ -126,7 +126,7 @@ test('a copy with another vmid, then the original returns by itself: the lab rec
   assert.ok(bench.lab.events.some((event) => event.text === 'pve1: CT 101 (dns) started by autostart'));
 });
 
-test('the identity of a container without a network interface travels in its archives', async () => {
+test('archives carry the identity of a container without a network interface', async () => {
   const bench = new Bench();
   const volid = await volidOf(bench, 103);
   await bench.task('pve2', 'POST', '/nodes/pve2/lxc', {
@@ -139,7 +139,7 @@ test('the identity of a container without a network interface travels in its arc
   assert.equal(bench.lab.violations.length, 1);
 });
 
-test('a copy whose link is down disturbs nobody until it is connected', async () => {
+test('a copy whose link is down causes no violation until it is connected', async () => {
   const bench = new Bench();
   const config = record(await bench.data('pve1', 'GET', '/nodes/pve1/lxc/101/config'));
   const net0 = String(config['net0']);
@@ -157,7 +157,7 @@ test('a copy whose link is down disturbs nobody until it is connected', async ()
   assert.equal(bench.lab.violations.length, 1);
 });
 
-test('a config change is refused for a lock, then for its digest, then for a right: on the new bridge and on the old one', async () => {
+test('a config change is checked for a lock, then its digest, then privileges on the new and the old bridge', async () => {
   const may = ['VM.Config.Network', 'VM.Config.Options', 'VM.Audit'];
   const [admin] = WORLD.tokens;
   assert(admin !== undefined);
@@ -178,7 +178,7 @@ test('a config change is refused for a lock, then for its digest, then for a rig
   assert.equal(await refusal({ net0, digest: 'old' }, 'pve2/lxc/102'), 'CT is locked (backup)');
 });
 
-test('a node returns: corosync after 7 s, API after 9 s, its report after 13 s, then autostart', async () => {
+test('a returning node has corosync after 7 s, its API after 9 s and its status after 13 s, then autostarts guests', async () => {
   const bench = new Bench();
   bench.lab.kill('pve2');
   await bench.clock.advance(400_000);
@@ -199,7 +199,7 @@ test('a node returns: corosync after 7 s, API after 9 s, its report after 13 s, 
   assert.ok(bench.runs().includes('pve2/102'));
 });
 
-test('autostart follows the configs of that moment', async () => {
+test('autostart uses the configs as they are at that moment', async () => {
   const bench = new Bench();
   await bench.data('pve1', 'PUT', '/nodes/pve2/lxc/102/config', { onboot: 0 });
   bench.lab.kill('pve2');
@@ -244,7 +244,7 @@ test('without quorum: stop works, start and restore do not, a booting node has n
   assert.deepEqual(bench.runs(), ['pve1/101', 'pve2/102']);
 });
 
-test('a cut node runs on without anybody reaching it, and joins again when mended', async () => {
+test('a disconnected node keeps running unreachable, and rejoins when its network is restored', async () => {
   const bench = new Bench();
   bench.lab.cut('pve1');
   await assert.rejects(
@@ -262,7 +262,7 @@ test('a cut node runs on without anybody reaching it, and joins again when mende
   assert.equal(bench.lab.running().find((copy) => copy.vmid === 101)?.services[0]?.up, true);
 });
 
-test('fate and people: broken services, full storages, plugs, starts and stops by hand', async () => {
+test('simulates broken services, full storages, plugs, and manual starts and stops', async () => {
   const bench = new Bench();
   let changes = 0;
   bench.lab.onChange(() => (changes += 1));
@@ -283,7 +283,7 @@ test('fate and people: broken services, full storages, plugs, starts and stops b
   assert.equal(bench.lab.status().containers.find((guest) => guest.vmid === 101)?.state, 'off-with-node');
 });
 
-test('a call whose node dies while it answers gets no answer, and the blocked write is not carried out', async () => {
+test('a call gets no response if its node fails meanwhile, and the blocked write is not carried out', async () => {
   const bench = new Bench();
   bench.lab.kill('pve3');
   const pending = bench.call('pve1', 'PUT', '/nodes/pve1/lxc/101/config', { onboot: 0 });

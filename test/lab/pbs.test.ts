@@ -1,4 +1,4 @@
-/** Tests a Proxmox Backup Server in the lab, and rules for all backup storages. test/contract compares its answers with recordings. */
+/** Tests a Proxmox Backup Server in the lab, and rules for all backup storages. test/contract compares it with recordings. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { WorldSpec } from '../../lib/lab/spec.ts';
@@ -61,7 +61,7 @@ test('snapshots are listed as PVE lists them: volid in UTC, verification, key, n
   assert.equal(unfinished?.['size'], 1);
 });
 
-test('a vzdump to it: in the list from the beginning, with a manifest at its end; its log names it', async () => {
+test('a snapshot is listed from the start of its vzdump, gets a manifest at the end, and is named in the log', async () => {
   const b = bench();
   const upid = String(
     await b.data('pve1', 'POST', '/nodes/pve1/vzdump', {
@@ -91,7 +91,7 @@ test('a vzdump to it: in the list from the beginning, with a manifest at its end
   );
 });
 
-test('what its node was writing when it died stays in the list, without a manifest', async () => {
+test('a snapshot whose node failed during the backup stays listed without a manifest', async () => {
   const b = bench();
   await b.data('pve1', 'POST', '/nodes/pve1/vzdump', { vmid: 101, storage: 'pbs', mode: 'snapshot' });
   await b.clock.advance(3_500);
@@ -106,7 +106,7 @@ test('what its node was writing when it died stays in the list, without a manife
   );
 });
 
-test('a config is read where the key fits; the restore of another key’s backup ends before it begins', async () => {
+test('reading a config needs the right key, and a restore with another key fails at once', async () => {
   const b = bench();
   const [first, encrypted] = (await content(b)).map((entry) => String(entry['volid']));
   const url = '/nodes/pve2/vzdump/extractconfig';
@@ -121,7 +121,7 @@ test('a config is read where the key fits; the restore of another key’s backup
   assert.ok(b.lab.status().containers.some((c) => c.vmid === 902 && c.hostname === 'dns'));
 });
 
-test('no container’s disk goes there, and no other volume is on it', async () => {
+test('a backup server stores no container disks or other volumes', async () => {
   const b = bench();
   const [first] = (await content(b)).map((entry) => String(entry['volid']));
   const refused = await b.call('pve2', 'POST', '/nodes/pve2/lxc', {
@@ -140,7 +140,7 @@ test('no container’s disk goes there, and no other volume is on it', async () 
   assert.match(wrong.exitstatus, /can't use storage 'thin' for backups - wrong content type/);
 });
 
-test('removal: a protected one stays, one that is gone is an error there (and none of a file)', async () => {
+test('deleting a protected or missing snapshot fails', async () => {
   const b = bench();
   const [first, second] = (await content(b)).map((entry) => String(entry['volid']));
   const protectedOne = await b.task('pve2', 'DELETE', volume(first ?? ''));
@@ -150,7 +150,7 @@ test('removal: a protected one stays, one that is gone is an error there (and no
   assert.equal((await content(b)).length, 2);
 });
 
-test('what a server in trouble, or with another owner, answers; the storage of one that only reads is active', async () => {
+test('a failing server or another owner causes the recorded errors, and a read-only storage is active', async () => {
   const b = bench();
   const [first] = (await content(b)).map((entry) => String(entry['volid']));
   const { servers } = b.lab.storages;
@@ -185,7 +185,7 @@ test('what a server in trouble, or with another owner, answers; the storage of o
   assert.throws(() => servers.set('pbs', 'tired'), /is never tired/);
 });
 
-test('its verification is settable, and only there', async () => {
+test('verification can be set only on a backup server', async () => {
   const b = bench();
   const [first] = await content(b);
   b.lab.verify(String(first?.['volid']), 'failed');
@@ -193,7 +193,7 @@ test('its verification is settable, and only there', async () => {
   assert.throws(() => b.lab.verify('nas:backup/vzdump-lxc-101-x.tar.zst', 'ok'), /not on a backup server/);
 });
 
-test('definitions: the key’s fingerprint and the namespace are in them, shared types are shared by themselves', async () => {
+test('storage definitions contain the key’s fingerprint and the namespace, and shared types are shared implicitly', async () => {
   const all = list(await bench().data('pve1', 'GET', '/storage'));
   const pbs = all.find((entry) => entry['storage'] === 'pbs');
   assert.deepEqual(
@@ -206,7 +206,7 @@ test('definitions: the key’s fingerprint and the namespace are in them, shared
   );
 });
 
-test('volumes on thin storage have snapshots: mode snapshot stays snapshot', async () => {
+test('a backup in snapshot mode does not fall back on thin storage', async () => {
   const containers = WORLD.containers.map((c) => (c.vmid === 101 ? { ...c, storage: 'thin' } : c));
   const b = new Bench({ world: { ...PBS, containers } });
   const { log } = await b.task('pve1', 'POST', '/nodes/pve1/vzdump', {
@@ -217,7 +217,7 @@ test('volumes on thin storage have snapshots: mode snapshot stays snapshot', asy
   assert.ok(log.includes('INFO: backup mode: snapshot'));
 });
 
-test('a storage with retention takes no more with remove=0; with remove=1 the oldest unprotected ones go', async () => {
+test('a storage at its retention limit refuses a backup with remove=0, and prunes the oldest unprotected ones with remove=1', async () => {
   const b = bench();
   const dump = (remove: number) =>
     b.task('pve1', 'POST', '/nodes/pve1/vzdump', { vmid: 101, storage: 'small', mode: 'snapshot', remove });
@@ -237,7 +237,7 @@ test('a storage with retention takes no more with remove=0; with remove=1 the ol
   assert.ok(!left.includes(oldest));
 });
 
-test('so many protected backups of a guest and no more, unless Datastore.Allocate is held', async () => {
+test('protected backups per guest are limited, unless the caller has Datastore.Allocate', async () => {
   const rights = {
     '/': ['Sys.Audit'],
     '/vms': ['VM.Audit', 'VM.Backup'],
@@ -268,7 +268,7 @@ test('so many protected backups of a guest and no more, unless Datastore.Allocat
   }
 });
 
-test('a storage out of reach is called available for a while, and refuses everything meanwhile', async () => {
+test('an unreachable storage is reported as available for a while, but refuses every call', async () => {
   const b = bench();
   b.lab.unmount('nas', 'pve1');
   const state = async (): Promise<unknown> =>

@@ -15,7 +15,7 @@ async function get(url: string, method = 'GET'): Promise<[number, unknown]> {
   return [response.status, await response.json()];
 }
 
-test("a plug is read and switched, one node's without the other's", async (t) => {
+test('each node’s plug can be read and switched independently', async (t) => {
   const lab = new FakeLab('pve1', 'pve2');
   const plugs = await start(t, lab);
   assert.deepEqual(await get(plugs.url('pve1')), [200, { ison: true }]);
@@ -26,7 +26,7 @@ test("a plug is read and switched, one node's without the other's", async (t) =>
   assert.deepEqual(await get(`${plugs.url('pve1')}?turn=on`), [200, { ison: true }]);
 });
 
-test("a node's death does not take its plug along", async (t) => {
+test('a plug keeps responding after its node fails', async (t) => {
   const lab = new FakeLab('pve1', 'pve2');
   const plugs = await start(t, lab);
   lab.kill('pve1');
@@ -35,7 +35,7 @@ test("a node's death does not take its plug along", async (t) => {
   assert.deepEqual(await get(`${plugs.url('pve2')}?turn=off`), [200, { ison: false }]);
 });
 
-test('what is no plug is refused, and switches nothing', async (t) => {
+test('a request for an unknown plug is refused, and switches nothing', async (t) => {
   const lab = new FakeLab('pve1', 'pve2');
   const plugs = await start(t, lab);
   assert.equal((await get(`${plugs.url('pve9')}?turn=off`))[0], 404);
@@ -45,7 +45,7 @@ test('what is no plug is refused, and switches nothing', async (t) => {
   assert.equal(lab.plug('pve1'), 'on');
 });
 
-test('a taken port is told, and close frees the port', async (t) => {
+test('a port in use is reported, and close frees the port', async (t) => {
   const lab = new FakeLab('pve1');
   const port = await occupy(t);
   await assert.rejects(startPlugs({ lab, nodes: ['pve1'], port }), /the smart plugs cannot listen on/);

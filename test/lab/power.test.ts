@@ -11,11 +11,11 @@ function told(bench: Bench): string[] {
   return bench.lab.events.map((event) => event.text);
 }
 
-test('a shutdown: a stopall of root@pam, a vzshutdown per container, the API goes, then the power', async () => {
+test('a shutdown runs stopall as root@pam and a vzshutdown per container, then stops the API and powers off', async () => {
   const bench = new Bench();
   const from = bench.clock.now();
   await bench.data('pve1', 'POST', '/nodes/pve1/status', { command: 'shutdown' });
-  assert.equal(bench.clock.now(), from, 'the answer comes at once');
+  assert.equal(bench.clock.now(), from, 'the response comes at once');
   await bench.clock.advanceTo(from + 10_000);
   assert.deepEqual(await tasksOf(bench, 'pve1'), ['vzshutdown 101 root@pam', 'stopall  root@pam']);
   assert.deepEqual(bench.runs(), ['pve2/102', 'pve3/103']);
@@ -32,7 +32,7 @@ test('a shutdown: a stopall of root@pam, a vzshutdown per container, the API goe
   ]);
 });
 
-test('a reboot by a person: down as a shutdown, back in half a minute, a startall starts what has onboot', async () => {
+test('a manual reboot shuts the node down, brings it back in 30 s, and starts guests with onboot', async () => {
   const bench = new Bench();
   bench.lab.reboot('pve1');
   await bench.clock.advance(60_000);
@@ -45,7 +45,7 @@ test('a reboot by a person: down as a shutdown, back in half a minute, a startal
   ]);
 });
 
-test('a node that dies on its way down is not powered on by the reboot it was asked for', async () => {
+test('a node that fails while shutting down for a reboot stays off', async () => {
   const bench = new Bench();
   bench.lab.reboot('pve1');
   await bench.clock.advance(10_000);
@@ -53,10 +53,10 @@ test('a node that dies on its way down is not powered on by the reboot it was as
   await bench.clock.advance(60_000);
   assert.equal(bench.lab.status().nodes[0]?.power, 'off');
   bench.lab.shutdown('pve1');
-  assert.ok(!told(bench).includes('node pve1: shutdown by hand'), 'what is off is not shut down');
+  assert.ok(!told(bench).includes('node pve1: shutdown by hand'), 'a node that is off cannot be shut down');
 });
 
-test('a change of membership does not bring back the API of a node on its way down', async () => {
+test('a membership change does not bring back the API of a node that is shutting down', async () => {
   const bench = new Bench();
   bench.lab.shutdown('pve1');
   bench.lab.cut('pve3');
@@ -66,7 +66,7 @@ test('a change of membership does not bring back the API of a node on its way do
   assert.equal(bench.lab.status().nodes[0]?.api, false);
 });
 
-test('a container that shuts down has its config locked: it can be neither stopped nor changed, unless the stop overrules', async () => {
+test('a container that is shutting down cannot be changed or stopped, unless the stop overrules the shutdown', async () => {
   const containers = WORLD.containers.map((guest) => ({ ...guest, shutdownSeconds: 600 }));
   const bench = new Bench({ world: { ...WORLD, containers } });
   const CT = '/nodes/pve1/lxc/101';

@@ -7,7 +7,7 @@ for (const [pve, removed] of [
   [8, false],
   [9, true],
 ] as const)
-  test(`${pve}: the lock of a backup that died with its node ${removed ? 'goes by itself when that is back' : 'stays'}`, async () => {
+  test(`${pve}: the lock of a backup whose node failed ${removed ? 'is removed when the node returns' : 'stays'}`, async () => {
     const bench = new Bench({ world: { ...WORLD, pve, throughputMiB: 1 } });
     await bench.data('pve1', 'POST', '/nodes/pve1/vzdump', { vmid: 101, storage: 'nas' });
     await bench.clock.advance(2_000);
@@ -34,7 +34,7 @@ for (const [pve, seconds] of [
   [8, 8],
   [9, 6.7],
 ] as const)
-  test(`${pve}: a dead node is offline for the others after ${seconds} s`, async () => {
+  test(`${pve}: the other nodes see a failed node as offline after ${seconds} s`, async () => {
     const bench = new Bench({ world: { ...WORLD, pve } });
     bench.lab.kill('pve1');
     const online = async (): Promise<unknown> =>
@@ -47,7 +47,7 @@ for (const [pve, seconds] of [
     assert.equal(await online(), 0);
   });
 
-test('9: who may not make a privileged container may replace one that was privileged', async () => {
+test('9: a user who may not create a privileged container may still replace one', async () => {
   const [admin] = WORLD.tokens;
   assert(admin !== undefined);
   const person = {

@@ -18,7 +18,7 @@ async function errors(
   return record(JSON.parse(answer.body))['errors'];
 }
 
-test('every wrong parameter is named, in the words of Proxmox', async () => {
+test('every invalid parameter is reported in Proxmox VE’s words', async () => {
   const bench = new Bench();
   assert.deepEqual(
     await errors(bench, 'POST', '/nodes/pve1/lxc', {
@@ -45,7 +45,7 @@ test('every wrong parameter is named, in the words of Proxmox', async () => {
   );
 });
 
-test('who is not known waits three seconds for an empty 401', async () => {
+test('an unauthenticated request gets an empty 401 after 3 s', async () => {
   for (const [token, text] of [
     ['PVEAPIToken=proxwarden@pve!cli=wrong', 'Authentication failed!'],
     ['Basic abc', 'No ticket'],
@@ -60,7 +60,7 @@ test('who is not known waits three seconds for an empty 401', async () => {
   }
 });
 
-test('a deeper path replaces what a higher one grants, and lists get shorter without a word', async () => {
+test('privileges on a deeper path replace inherited ones, and lists are filtered silently', async () => {
   const world = {
     ...WORLD,
     tokens: [
@@ -85,7 +85,7 @@ test('a deeper path replaces what a higher one grants, and lists get shorter wit
   );
 });
 
-test('configs in a folder are Proxmox files, and moving one by hand is real', async () => {
+test('configs in a directory use Proxmox VE’s file format, and moving one manually takes effect', async () => {
   const configDir = mkdtempSync(join(tmpdir(), 'lab-'));
   const bench = new Bench({ configDir });
   const file = (node: string): string => join(configDir, 'nodes', node, 'lxc', '101.conf');
@@ -102,7 +102,7 @@ test('configs in a folder are Proxmox files, and moving one by hand is real', as
   );
   const stop = await bench.task('pve2', 'POST', '/nodes/pve1/lxc/101/status/stop');
   assert.equal(stop.exitstatus, "Configuration file 'nodes/pve1/lxc/101.conf' does not exist");
-  assert.ok(bench.runs().includes('pve1/101'), 'an orphan runs on');
+  assert.ok(bench.runs().includes('pve1/101'), 'an orphan keeps running');
   await bench.data('pve2', 'POST', '/nodes/pve1/status', { command: 'reboot' });
   await bench.clock.advance(60_000);
   assert.ok(!bench.runs().includes('pve1/101'));
@@ -118,14 +118,14 @@ test('the same calls give the same ids in every run', async () => {
   assert.equal(await run(), await run());
 });
 
-test("it runs on the machine's own clock, faster when told so", async () => {
+test('the lab runs on the system clock, optionally faster', async () => {
   const lab = new Lab({ clock: systemClock, world: WORLD, randomHex: countingHex(), speed: 1_000 });
   const before = Date.now();
   await lab.stopByHand(101);
   await lab.startByHand(101);
   assert.ok(Date.now() - before < 1_000);
   lab.kill('pve1');
-  assert.equal(lab.plug('pve1'), 'on', 'a dead node may have its plug on: only a fence switches it');
+  assert.equal(lab.plug('pve1'), 'on', 'a failed node’s plug may be on, because only a fence switches it');
   lab.setPlug('pve1', 'off');
   assert.equal(lab.plug('pve1'), 'off');
   lab.revive('pve1');

@@ -13,7 +13,7 @@ async function exists(bench: Bench, node: string, vmid: number): Promise<boolean
   return (await bench.call(node, 'GET', `/nodes/${node}/lxc/${vmid}/config`)).status === 200;
 }
 
-test('a copy keeps MAC, onboot, tags and description unless the call says otherwise', async () => {
+test('a copy keeps MAC, onboot, tags and description unless the call overrides them', async () => {
   const bench = new Bench();
   const volid = await archiveOf(bench, 101);
   const original = record(await bench.data('pve1', 'GET', '/nodes/pve1/lxc/101/config'));
@@ -40,7 +40,7 @@ test('a copy keeps MAC, onboot, tags and description unless the call says otherw
   assert.notEqual(changed['net0'], original['net0']);
 });
 
-test('while it runs the vmid is taken and locked; who comes second is refused', async () => {
+test('a running restore reserves and locks the vmid, so a second one is refused', async () => {
   const bench = new Bench();
   const volid = await archiveOf(bench, 101);
   await bench.data('pve2', 'POST', '/nodes/pve2/lxc', { vmid: 1101, ostemplate: volid, restore: 1 });
@@ -54,7 +54,7 @@ test('while it runs the vmid is taken and locked; who comes second is refused', 
   assert.equal(second.statusText, "CT 1101 already exists on node 'pve2'");
 });
 
-test('a failed restore leaves nothing: cut archive, full storage', async () => {
+test('a restore that fails on a truncated archive or a full storage leaves nothing', async () => {
   const bench = new Bench();
   const cut = await bench.task('pve1', 'POST', '/nodes/pve1/lxc', {
     vmid: 1102,
@@ -83,7 +83,7 @@ test('a failed restore leaves nothing: cut archive, full storage', async () => {
   );
 });
 
-test('the danger of force: the old container is gone before the archive proves bad; a missing archive is noticed before', async () => {
+test('a forced restore destroys the old container before it detects a corrupt archive, but not a missing one', async () => {
   const bench = new Bench();
   await bench.task('pve1', 'POST', '/nodes/pve1/lxc', {
     vmid: 1101,
@@ -101,7 +101,7 @@ test('the danger of force: the old container is gone before the archive proves b
   assert.equal(await exists(bench, 'pve1', 1101), false);
 });
 
-test('start=1 is a task of its own: the restore is OK even when that start fails', async () => {
+test('start=1 runs as a separate task, so the restore is OK even if the start fails', async () => {
   const bench = new Bench();
   const net0 = 'name=eth0,bridge=vmbr9,type=veth';
   const restored = await bench.task('pve1', 'POST', '/nodes/pve1/lxc', {
@@ -142,7 +142,7 @@ const REFUSED: readonly (readonly [string, Readonly<Record<string, string>>, Reg
   ],
 ];
 for (const [what, config, why] of REFUSED)
-  test(`a token cannot restore: ${what}`, async () => {
+  test(`a token cannot restore ${what}`, async () => {
     const { bench, volid } = await withConfig(config);
     const call = { vmid: 1101, ostemplate: volid, restore: 1 };
     const { exitstatus } = await bench.task('pve2', 'POST', '/nodes/pve2/lxc', call);
@@ -150,7 +150,7 @@ for (const [what, config, why] of REFUSED)
     assert.equal(await exists(bench, 'pve2', 1101), false);
   });
 
-test('what a token restores: all disks, features as they are, raw lines with a warning left out', async () => {
+test('a token restores all disks and features, and skips raw lines with a warning', async () => {
   const { bench, volid } = await withConfig({
     mp0: 'local:101/vm-101-disk-1.raw,mp=/data,backup=1,size=2G',
     features: 'nesting=1,keyctl=1',
@@ -179,7 +179,7 @@ test('what a token restores: all disks, features as they are, raw lines with a w
   );
 });
 
-test('mount points of the call: then the archive’s own count for nothing', async () => {
+test('mount points in the call replace all those of the archive', async () => {
   const { bench, volid } = await withConfig({
     mp0: 'local:101/d.raw,mp=/data,backup=1,size=2G',
     mp1: '/srv,mp=/srv',
@@ -216,7 +216,7 @@ test('mount points of the call: then the archive’s own count for nothing', asy
   assert.match(path.statusText, /mount point type bind is only allowed for root@pam/);
 });
 
-test('the bridges and the processor of a node', async () => {
+test('a node lists its bridges and network interfaces', async () => {
   const bench = new Bench();
   const any = list(await bench.data('pve2', 'GET', '/nodes/pve2/network', { type: 'any_bridge' }));
   assert.deepEqual(
@@ -230,7 +230,7 @@ test('the bridges and the processor of a node', async () => {
   );
 });
 
-test('a dead node interrupts a restore for good', async () => {
+test('a node failure interrupts a restore permanently', async () => {
   const bench = new Bench();
   await bench.data('pve2', 'POST', '/nodes/pve2/lxc', {
     vmid: 1103,
@@ -250,7 +250,7 @@ test('a dead node interrupts a restore for good', async () => {
   );
 });
 
-test('a restore that is stopped leaves nothing, if it can tidy up within five seconds', async () => {
+test('a stopped restore leaves nothing if it can clean up within 5 s', async () => {
   async function stopped(
     throughputMiB: number,
   ): Promise<{ seconds: number; exitstatus: unknown; left: unknown[] }> {

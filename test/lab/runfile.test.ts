@@ -17,7 +17,7 @@ import {
 import { freePort, occupy, temporaryFolder } from './sockets.ts';
 
 const DAY_MS = 86_400_000;
-/** Larger than any pid that Linux deals out. */
+/** Larger than any pid that Linux assigns. */
 const NOBODY = 2 ** 22 + 1;
 
 function run(port: number, change: Partial<RunFile> = {}): RunFile {
@@ -35,7 +35,7 @@ async function mode(path: string): Promise<string> {
   return ((await stat(path)).mode & 0o777).toString(8);
 }
 
-test('the folder and all that is in it are for their owner only, whatever was there before', async (t) => {
+test('the directory and its contents are private to their owner, whatever their earlier modes', async (t) => {
   const dir = await temporaryFolder(t);
   const folder = await createLabDirectory(dir);
   await chmod(folder, 0o755);
@@ -49,7 +49,7 @@ test('the folder and all that is in it are for their owner only, whatever was th
   for (const name of names) assert.equal(await mode(join(folder, name)), '600', name);
 });
 
-test('an inventory folder that does not exist is an input error', async (t) => {
+test('a missing inventory directory is an input error', async (t) => {
   const dir = await temporaryFolder(t);
   await assert.rejects(createLabDirectory(join(dir, 'nothing')), {
     name: 'InputError',
@@ -86,7 +86,7 @@ test('the run file of a process that is gone is replaced', async (t) => {
   assert.deepEqual(await readRunFile(dir), next);
 });
 
-test("so is one whose pid is somebody else's by now: nobody listens where it says", async (t) => {
+test('a run file whose pid was reused is replaced, because nothing listens at its address', async (t) => {
   const dir = await temporaryFolder(t);
   await createLabDirectory(dir);
   await claimRunFile(dir, run(await freePort()));
@@ -94,7 +94,7 @@ test("so is one whose pid is somebody else's by now: nobody listens where it say
   await refuseSecondLab(dir);
 });
 
-test('only the lab that made the run file removes it', async (t) => {
+test('only the lab that created the run file removes it', async (t) => {
   const dir = await temporaryFolder(t);
   await createLabDirectory(dir);
   const port = await occupy(t);
@@ -107,7 +107,7 @@ test('only the lab that made the run file removes it', async (t) => {
   await releaseRunFile(dir, 'first');
 });
 
-test('a file that is no run file is never taken for one, nor overwritten', async (t) => {
+test('an invalid run file is neither used nor overwritten', async (t) => {
   const dir = await temporaryFolder(t);
   const path = join(await createLabDirectory(dir), 'run.json');
   for (const text of ['', '{"pid":1}', 'null']) {
@@ -118,7 +118,7 @@ test('a file that is no run file is never taken for one, nor overwritten', async
   }
 });
 
-test('the API token is made once, and again when it is for another id', async (t) => {
+test('the API token is created once, and again when its id changes', async (t) => {
   const folder = await createLabDirectory(await temporaryFolder(t));
   const secret = await labToken(folder, 'lab@pve!proxwarden');
   assert.match(secret, /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/);
@@ -127,7 +127,7 @@ test('the API token is made once, and again when it is for another id', async (t
   assert.notEqual(await labToken(folder, 'proxwarden@pve!other'), secret);
 });
 
-test('the certificate is kept, and made anew when it runs out or does not fit its key', async (t) => {
+test('the certificate is reused, and renewed when it expires or does not match its key', async (t) => {
   const folder = await createLabDirectory(await temporaryFolder(t));
   const now = Date.now();
   const first = await labCertificate(folder, now);

@@ -9,7 +9,7 @@ import type { LabResponse } from '../../lib/lab/types.ts';
 import { FakeLab } from './fake-lab.ts';
 import { callHttps, dial, freePort, occupy, tcp, temporaryFolder } from './sockets.ts';
 
-/** Makes a wait that never ends a failure. */
+/** Turns an endless wait into a failure. */
 const timeout = 20_000;
 
 interface Started {
@@ -37,7 +37,7 @@ async function start(t: TestContext, prepare?: (lab: FakeLab) => void): Promise<
 const error595: LabResponse = { status: 595, statusText: 'No route to host', headers: {}, body: '' };
 
 test(
-  'a request reaches the lab as it was sent, and the answer comes back with reason phrase and headers',
+  'a request reaches the lab unchanged, and the response keeps its reason phrase and headers',
   { timeout },
   async (t) => {
     const { lab, tls, port } = await start(t);
@@ -66,7 +66,7 @@ test(
 );
 
 test(
-  'an error is told in the reason phrase, whatever characters it has, and closes the connection',
+  'an error is sent in the reason phrase, whatever its characters, and closes the connection',
   { timeout },
   async (t) => {
     const { lab, tls, port } = await start(t);
@@ -88,7 +88,7 @@ test(
   },
 );
 
-test('a body over the limit is refused without asking the lab', { timeout }, async (t) => {
+test('a body over the limit is refused before it reaches the lab', { timeout }, async (t) => {
   const { lab, tls, port } = await start(t);
   const answer = await callHttps(port, '/', {
     ca: tls.cert,
@@ -102,7 +102,7 @@ test('a body over the limit is refused without asking the lab', { timeout }, asy
 });
 
 test(
-  "the certificate is checked against the lab's CA, and a client that doesn't know it is turned away",
+  'the certificate verifies against the lab’s CA, and a client without that CA fails',
   { timeout },
   async (t) => {
     const { lab, port, tls } = await start(t);
@@ -125,7 +125,7 @@ test('plain HTTP on the port is redirected', { timeout }, async (t) => {
 });
 
 test(
-  'a dead node is silent, refuses while it boots, and answers on the same port when it is back',
+  'a failed node does not respond, refuses connections while it boots, and then responds on the same port',
   { timeout },
   async (t) => {
     const { lab, server, tls, port } = await start(t);
@@ -143,14 +143,14 @@ test(
     await server.settled();
     await letGo;
     assert.equal(inVain.bytesRead, 0);
-    assert.equal(await tcp(port), 'ECONNREFUSED', 'it boots, its API is not up yet');
+    assert.equal(await tcp(port), 'ECONNREFUSED', 'the node is booting, and its API is not up yet');
     lab.set('pve1', { api: true });
     await server.settled();
     assert.equal((await callHttps(port, '/', { ca: tls.cert })).status, 200);
   },
 );
 
-test('a node that dies in the middle of a request resets it', { timeout }, async (t) => {
+test('a node that fails during a request resets the connection', { timeout }, async (t) => {
   const { lab, tls, port } = await start(t);
   lab.reply = () => {
     queueMicrotask(() => lab.kill('pve1'));
@@ -160,7 +160,7 @@ test('a node that dies in the middle of a request resets it', { timeout }, async
 });
 
 test(
-  'a cut node accepts connections and never answers; mending the network tears them down',
+  'a disconnected node accepts connections without responding; restoring the network closes them',
   { timeout },
   async (t) => {
     const { lab, server, tls, port } = await start(t);
@@ -179,7 +179,7 @@ test(
       callHttps(port, '/', { ca: tls.cert, agent }), // on the connection from before the cut
       callHttps(port, '/', { ca: tls.cert }), // on a new one
     ].map((call) => call.then(String, String).then((outcome) => outcomes.push(outcome)));
-    // When a request to the other node, sent after these two, is answered, both have reached the server.
+    // Once a later request to the other node has its response, both of these have reached the server.
     await callHttps(server.ports['pve2'] ?? 0, '/', { ca: tls.cert });
     assert.equal(await tcp(port), 'open');
     assert.deepEqual(outcomes, []);
@@ -192,7 +192,7 @@ test(
   },
 );
 
-test('an answer that was under way when the node was cut is lost', { timeout }, async (t) => {
+test('a response in flight is lost when the node is disconnected', { timeout }, async (t) => {
   const { lab, server, tls, port } = await start(t);
   const work = new EventEmitter();
   const asked = once(work, 'asked');
@@ -213,7 +213,7 @@ test('an answer that was under way when the node was cut is lost', { timeout }, 
   await server.settled();
   work.emit('done');
   await worked;
-  // If the answer were sent, it would arrive within this time.
+  // If the response were sent, it would arrive within this time.
   lab.reply = async () => ({ status: 200, statusText: 'OK', headers: {}, body: '' });
   await callHttps(server.ports['pve2'] ?? 0, '/', { ca: tls.cert });
   assert.equal(outcome, 'nothing yet');
@@ -222,7 +222,7 @@ test('an answer that was under way when the node was cut is lost', { timeout }, 
   assert.equal(outcome, 'lost');
 });
 
-test('a node that is dead when the lab starts gets its port when it comes up', { timeout }, async (t) => {
+test('a node that is off when the lab starts opens its port when it boots', { timeout }, async (t) => {
   const { lab, server, port } = await start(t, (prepared) => prepared.kill('pve1'));
   lab.revive('pve1');
   await server.settled();
@@ -230,7 +230,7 @@ test('a node that is dead when the lab starts gets its port when it comes up', {
 });
 
 test(
-  'a taken port is told in one sentence, and what was opened before it is closed again',
+  'a port in use is reported in one sentence, and ports opened before it are closed',
   { timeout },
   async (t) => {
     const taken = await occupy(t);
@@ -266,13 +266,17 @@ test('a port that is taken while its node boots is reported, and tried again', {
   assert.equal(await tcp(port), 'open');
 });
 
-test("a fault of the lab's own is a 500 with its text, and reported", { timeout }, async (t) => {
-  const { lab, tls, port, problems } = await start(t);
-  lab.reply = () => Promise.reject(new TypeError('x is undefined'));
-  const answer = await callHttps(port, '/a', { ca: tls.cert });
-  assert.deepEqual([answer.status, answer.reason], [500, 'x is undefined']);
-  assert.deepEqual(problems, ['the lab failed at GET /a on pve1: x is undefined']);
-});
+test(
+  'an internal error of the lab is reported, and returned as a 500 with its text',
+  { timeout },
+  async (t) => {
+    const { lab, tls, port, problems } = await start(t);
+    lab.reply = () => Promise.reject(new TypeError('x is undefined'));
+    const answer = await callHttps(port, '/a', { ca: tls.cert });
+    assert.deepEqual([answer.status, answer.reason], [500, 'x is undefined']);
+    assert.deepEqual(problems, ['the lab failed at GET /a on pve1: x is undefined']);
+  },
+);
 
 test('after close nothing listens, even when the lab changes once more', { timeout }, async (t) => {
   const { lab, server, port } = await start(t);

@@ -9,7 +9,7 @@ import type { RunningCopy } from '../../lib/lab/types.ts';
 import { FakeLab } from './fake-lab.ts';
 import { dial, freePort, occupy, tcp } from './sockets.ts';
 
-/** Makes a wait that never ends a failure. */
+/** Turns an endless wait into a failure. */
 const timeout = 20_000;
 
 const host = '127.0.0.1';
@@ -61,25 +61,29 @@ function question(type: 'A' | 'TXT', name: string): Buffer {
   });
 }
 
-test('an http service says which copy answers, or its own body', { timeout }, async (t) => {
-  const [plain, own] = [await freePort(), await freePort()];
-  const lab = new FakeLab('pve1');
-  lab.run(
-    copy(
-      102,
-      'pve1',
-      { kind: 'http', host, port: plain },
-      { kind: 'http', host, port: own, body: 'Pi-hole' },
-    ),
-  );
-  await start(t, lab);
-  const response = await fetch(`http://${host}:${plain}/any/path`);
-  assert.equal(response.status, 200);
-  assert.equal(await response.text(), 'web 102\n');
-  assert.equal(await (await fetch(`http://${host}:${own}/`)).text(), 'Pi-hole');
-});
+test(
+  'an http service responds with the name of its copy, or with its configured body',
+  { timeout },
+  async (t) => {
+    const [plain, own] = [await freePort(), await freePort()];
+    const lab = new FakeLab('pve1');
+    lab.run(
+      copy(
+        102,
+        'pve1',
+        { kind: 'http', host, port: plain },
+        { kind: 'http', host, port: own, body: 'Pi-hole' },
+      ),
+    );
+    await start(t, lab);
+    const response = await fetch(`http://${host}:${plain}/any/path`);
+    assert.equal(response.status, 200);
+    assert.equal(await response.text(), 'web 102\n');
+    assert.equal(await (await fetch(`http://${host}:${own}/`)).text(), 'Pi-hole');
+  },
+);
 
-test('a tcp service accepts and greets', { timeout }, async (t) => {
+test('a tcp service accepts connections and sends a greeting', { timeout }, async (t) => {
   const port = await freePort();
   const lab = new FakeLab('pve1');
   lab.run(copy(102, 'pve1', { kind: 'tcp', host, port }));
@@ -93,7 +97,7 @@ test('a tcp service accepts and greets', { timeout }, async (t) => {
 });
 
 test(
-  'a name server answers any A query with one address, and keeps silent to what is no query',
+  'a name server answers any A query with one address, and ignores anything that is not a query',
   { timeout },
   async (t) => {
     const port = await freePort();
@@ -120,34 +124,30 @@ test(
   },
 );
 
-test(
-  'of a name server whose machine is gone nothing is heard, not even a refusal',
-  { timeout },
-  async (t) => {
-    const port = await freePort();
-    const lab = new FakeLab('pve1');
-    lab.run(copy(101, 'pve1', { kind: 'dns', host, port }));
-    const services = await start(t, lab);
-    const socket = createSocket('udp4');
-    t.after(() => socket.close());
-    socket.connect(port, host);
-    await once(socket, 'connect');
-    const heard: string[] = [];
-    // A connected socket gets an error for a refusal.
-    socket.on('error', ({ message }) => heard.push(message)).on('message', () => heard.push('an answer'));
-    lab.run();
-    await services.settled();
-    socket.send(question('A', 'example.org'));
-    // The next copy that answers has the same port.
-    lab.run(copy(1101, 'pve2', { kind: 'dns', host, port }));
-    await services.settled();
-    assert.equal(rcode(await ask(port, question('A', 'example.org'))), 'NOERROR');
-    assert.deepEqual(heard, []);
-  },
-);
+test('a name server on a failed machine sends nothing, not even a refusal', { timeout }, async (t) => {
+  const port = await freePort();
+  const lab = new FakeLab('pve1');
+  lab.run(copy(101, 'pve1', { kind: 'dns', host, port }));
+  const services = await start(t, lab);
+  const socket = createSocket('udp4');
+  t.after(() => socket.close());
+  socket.connect(port, host);
+  await once(socket, 'connect');
+  const heard: string[] = [];
+  // A connected socket gets an error for a refusal.
+  socket.on('error', ({ message }) => heard.push(message)).on('message', () => heard.push('an answer'));
+  lab.run();
+  await services.settled();
+  socket.send(question('A', 'example.org'));
+  // The next copy that responds has the same port.
+  lab.run(copy(1101, 'pve2', { kind: 'dns', host, port }));
+  await services.settled();
+  assert.equal(rcode(await ask(port, question('A', 'example.org'))), 'NOERROR');
+  assert.deepEqual(heard, []);
+});
 
 test(
-  'a service that goes down closes its port and its connections; it opens again when it is mended',
+  'a broken service closes its port and connections, and reopens the port when repaired',
   { timeout },
   async (t) => {
     const port = await freePort();
@@ -166,19 +166,19 @@ test(
   },
 );
 
-test('after a failover the new copy answers at the same address', { timeout }, async (t) => {
+test('after a failover the new copy responds at the same address', { timeout }, async (t) => {
   const port = await freePort();
   const lab = new FakeLab('pve1', 'pve2');
   lab.run(copy(102, 'pve1', { kind: 'http', host, port }));
   const services = await start(t, lab);
-  lab.run(); // the node dies …
+  lab.run(); // the node fails …
   lab.run(copy(1_000_102, 'pve2', { kind: 'http', host, port })); // … and the copy is there before anything was closed
   await services.settled();
   assert.equal(await (await fetch(`http://${host}:${port}/`)).text(), 'web 1000102\n');
 });
 
 test(
-  'of two copies with one address the first answers, and it is no problem of the sockets',
+  'of two copies with one address the first responds, and no socket error is reported',
   { timeout },
   async (t) => {
     const port = await freePort();
@@ -194,22 +194,18 @@ test(
   },
 );
 
-test(
-  'a port taken by somebody else is an error at the start that names the container',
-  { timeout },
-  async (t) => {
-    const [free, taken] = [await freePort(), await occupy(t)];
-    const lab = new FakeLab('pve1');
-    lab.run(copy(102, 'pve1', { kind: 'tcp', host, port: free }, { kind: 'tcp', host, port: taken }));
-    await assert.rejects(startServices({ lab }), {
-      name: 'FailedError',
-      message: `the tcp service of web (102 on pve1) cannot listen on ${host}:${taken}: another process uses that port`,
-    });
-    assert.equal(await tcp(free), 'ECONNREFUSED');
-  },
-);
+test('a port in use at startup is an error that names the container', { timeout }, async (t) => {
+  const [free, taken] = [await freePort(), await occupy(t)];
+  const lab = new FakeLab('pve1');
+  lab.run(copy(102, 'pve1', { kind: 'tcp', host, port: free }, { kind: 'tcp', host, port: taken }));
+  await assert.rejects(startServices({ lab }), {
+    name: 'FailedError',
+    message: `the tcp service of web (102 on pve1) cannot listen on ${host}:${taken}: another process uses that port`,
+  });
+  assert.equal(await tcp(free), 'ECONNREFUSED');
+});
 
-test('a udp port taken by somebody else is an error, too', { timeout }, async (t) => {
+test('a udp port in use is also an error', { timeout }, async (t) => {
   const socket = createSocket('udp4');
   t.after(() => socket.close());
   socket.bind(0, host);

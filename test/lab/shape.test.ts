@@ -1,4 +1,4 @@
-/** Tests the kinds of hardware that a lab can play, and their inventories. */
+/** Tests the cluster topologies that a lab can simulate, and their inventories. */
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
@@ -39,7 +39,7 @@ const SHAPES: readonly Topology[] = [2, 3, 4, 8].flatMap((nodes) =>
   ]),
 );
 
-test('flags say what there is to be; a third vote and single nodes go by twos', () => {
+test('flags select the topology; a QDevice and stand-alone nodes imply two nodes', () => {
   assert.equal(typed({}), null);
   assert.deepEqual(typed({ qdevice: true }), { ...DEFAULT_TOPOLOGY, nodes: 2, qdevice: true });
   assert.deepEqual(typed({ standalone: true, nodes: 3 }), { ...DEFAULT_TOPOLOGY, standalone: true });
@@ -49,7 +49,7 @@ test('flags say what there is to be; a third vote and single nodes go by twos', 
   assert.throws(() => typed({ standalone: true, qdevice: true }), /stand-alone nodes have none/);
 });
 
-test('each has an inventory that is valid, says what is in its worlds, and remembers its flags', async (t) => {
+test('each topology has a valid inventory that matches its worlds and records its flags', async (t) => {
   const folder = await temporaryFolder(t);
   for (const shape of SHAPES) {
     const name = `example${topologyFlags(shape)}`;
@@ -70,7 +70,7 @@ test('each has an inventory that is valid, says what is in its worlds, and remem
     );
     assert.equal(worlds.flatMap(({ nodes }) => nodes).length, shape.nodes);
     for (const { name: container, nodes } of Object.values(inventory.guests))
-      assert.ok(nodes.length > 0, `${name}: ${container} may go nowhere`);
+      assert.ok(nodes.length > 0, `${name}: ${container} has no target node`);
     assert.deepEqual(labSettingsFor(dir, { portBase: undefined, shape: null, fixed: true }, '.'), {
       dir,
       portBase: 18_000,
@@ -79,7 +79,7 @@ test('each has an inventory that is valid, says what is in its worlds, and remem
   }
 });
 
-test('a lab of another kind gets an inventory beside the one that is there, unless a folder was named', async (t) => {
+test('another topology gets an inventory beside the existing one, unless a directory is given', async (t) => {
   const dir = join(await temporaryFolder(t), 'example');
   const ground = (shape: Topology | null, fixed = false) =>
     labSettingsFor(dir, { portBase: undefined, shape, fixed }, '.');
@@ -91,12 +91,12 @@ test('a lab of another kind gets an inventory beside the one that is there, unle
   assert.deepEqual(ground(two), beside);
   assert.ok(existsSync(join(beside.dir, 'home.yaml')));
   assert.deepEqual(readdirSync(dir).toSorted(), ['home.yaml', 'hooks']);
-  // This is a person's own inventory, made from the example. It no longer has the line that names the command.
+  // This is a user's own inventory, derived from the example. It no longer has the line that names the command.
   await writeFile(join(dir, 'home.yaml'), 'token: file:.lab/token\n');
   assert.deepEqual([ground(null).shape, topologyIn('')], [DEFAULT_TOPOLOGY, DEFAULT_TOPOLOGY]);
 });
 
-test('stand-alone nodes: each its own lab, shared storages, and two copies are seen wherever they run', async (t) => {
+test('stand-alone nodes are separate labs with shared storages, and two running copies are detected across them', async (t) => {
   const clock = new VirtualClock();
   const worlds = exampleWorlds({
     portBase: 18_000,

@@ -86,7 +86,7 @@ export async function occupy(t: TestContext, port = 0): Promise<number> {
 const BLOCK = 100;
 
 /**
- * Reserves a port: it and the 99 above it belong to this process until it ends. A lab's ports are closed while a node is dead,
+ * Reserves a port: it and the 99 above it belong to this process until it ends. A lab's ports are closed while a node is down,
  * and no other test may get one of them meanwhile. The ports are below the range that the kernel gives out.
  */
 export async function freePort(...others: readonly number[]): Promise<number> {

@@ -1,4 +1,4 @@
-/** Tests the lab's own ssh: ProxWarden's orders to a root shell arrive, are carried out, and are answered as by a node. */
+/** Tests the lab's ssh: ProxWarden's root shell commands arrive, run, and produce the same output as on a node. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
@@ -50,7 +50,7 @@ const ORDERS: { readonly [Kind in ShellCommand['kind']]: Extract<ShellCommand, {
   greet: { kind: 'greet' },
 };
 
-test('every order of ProxWarden is understood, and nothing else', () => {
+test('the lab’s ssh accepts all of ProxWarden’s commands, and no others', () => {
   const quoted = (words: readonly string[]): string =>
     words.map((word) => `'${word.replaceAll("'", "'\\''")}'`).join(' ');
   const exec = { how: 'exec', path: '/usr/lib/check', args: ['-w', '5', '-c', '9', '-v'] } as const;
@@ -63,7 +63,7 @@ test('every order of ProxWarden is understood, and nothing else', () => {
     assert.equal(readOrder(command), null, command);
 });
 
-test('it is root on the nodes; other hosts are left to the ssh of the machine', async (t) => {
+test('the lab’s ssh is root on the nodes, and passes other hosts to the system’s ssh', async (t) => {
   const portBase = await freeBase();
   const lab = await labUp({ dir: await temporaryFolder(t), speed: 100, portBase });
   t.after(() => lab.close());

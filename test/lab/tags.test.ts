@@ -8,7 +8,7 @@ import type { WorldSpec } from '../../lib/lab/spec.ts';
 const person = new Caller({ id: 'pw@pve!x', privileges: { '/vms': ['VM.Config.Options'] } });
 const admin = new Caller({ id: 'admin@pve!x', privileges: { '/': ['*'] } });
 
-/** The refusal when the tags `before` are to become `after`; null: it is done. */
+/** The error when the tags change from `before` to `after`, or null if the change succeeds. */
 function refusal(
   tagAccess: WorldSpec['tagAccess'],
   before: string,
@@ -28,7 +28,7 @@ function refusal(
 
 const said = (tag: string): string => `Permission check failed (/, Sys.Modify for modifying tag '${tag}')`;
 
-test('registered tags are refused, and those that users may not set', () => {
+test('refuses registered tags, and tags that users may not set', () => {
   const list = { registered: ['prod', 'pw-drill'], allow: 'list', list: ['blue'] } as const;
   assert.equal(refusal(list, '', 'pw-drill'), said('pw-drill'));
   assert.equal(refusal(list, '', 'pw-other'), said('pw-other'));
@@ -42,7 +42,7 @@ test('registered tags are refused, and those that users may not set', () => {
   assert.equal(refusal(undefined, '', 'any'), null);
 });
 
-test('what stays is not asked about, and an administrator may set any', () => {
+test('unchanged tags are not checked, and an administrator may set any tag', () => {
   assert.equal(refusal({ registered: ['prod'] }, 'prod', 'prod;x'), null);
   assert.equal(refusal({ registered: ['prod'], allow: 'none' }, '', 'prod;x', admin), null);
 });

@@ -64,7 +64,7 @@ function cookie({ ticket }: Reply): Record<string, string> {
 
 const CONFIG = '/nodes/pve1/lxc/101/config';
 
-test('a ticket opens every node for reads; writes need the CSRF token of that user', async (t) => {
+test('a ticket allows reads on every node; writes need the CSRF token of that user', async (t) => {
   const desk = new Desk(t);
   const ann = await desk.logIn('ann@pve', PASSWORD);
   assert.deepEqual([ann.username, ann.clustername, ann.NeedTFA], ['ann@pve', 'home', undefined]);
@@ -87,7 +87,7 @@ test('a ticket opens every node for reads; writes need the CSRF token of that us
   assert.equal(denied.statusText, 'Permission check failed (/, Sys.Audit)');
 });
 
-test('wrong password, unknown user or realm, disabled user: the same 401 after three seconds', async (t) => {
+test('a wrong password, an unknown user or realm, and a disabled user get the same 401 after 3 s', async (t) => {
   const desk = new Desk(t);
   await desk.refused('ann@pve', 'wrong');
   await desk.refused('nobody@pve', PASSWORD);
@@ -95,7 +95,7 @@ test('wrong password, unknown user or realm, disabled user: the same 401 after t
   await desk.refused('gone@pve', PASSWORD);
 });
 
-test('missing and unknown parameters are a 400; the realm may come by itself', async (t) => {
+test('missing and unknown parameters get a 400; the realm may be a separate parameter', async (t) => {
   const desk = new Desk(t);
   const answer = await desk.ask('POST', '/access/ticket', { username: 'ann@pve', pasword: 'x' });
   assert.equal(answer.status, 400);
@@ -104,7 +104,7 @@ test('missing and unknown parameters are a 400; the realm may come by itself', a
   assert.equal((await desk.ask('GET', '/access/ticket')).body, '{"data":null}');
 });
 
-test('a ticket ends after two hours; until then it is as good as the password, for its user and by root for all', async (t) => {
+test('a ticket expires after two hours; until then it replaces its user’s password, and root’s replaces any', async (t) => {
   const desk = new Desk(t);
   const ann = await desk.logIn('ann@pve', PASSWORD);
   await desk.clock.advance(7_190_000);
@@ -120,7 +120,7 @@ test('a ticket ends after two hours; until then it is as good as the password, f
   assert.equal((await desk.logIn('ann@pve', root.ticket)).username, 'ann@pve');
 });
 
-test('with a second factor the password gets half a ticket, which opens nothing', async (t) => {
+test('with a second factor, the password yields a partial ticket that grants no access', async (t) => {
   const desk = new Desk(t);
   const half = await desk.logIn('careful@pve', PASSWORD);
   assert.equal(half.NeedTFA, 1);

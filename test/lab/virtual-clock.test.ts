@@ -21,7 +21,7 @@ test('time passes only when nothing else can happen, and then at once', async ()
   assert.equal(clock.now(), 4_500);
 });
 
-test('advance fires what is due on the way and stops at the given time', async () => {
+test('advance fires the timers that are due and stops at the given time', async () => {
   const clock = new VirtualClock(0);
   let fired = 0;
   const repeat = async (): Promise<void> => {
@@ -71,7 +71,7 @@ test('time stands still while files are written or a held child process runs', a
   await rm(dir, { recursive: true });
 });
 
-test('what never ends is stopped by the limit, what fails fails', async () => {
+test('the limit stops endless work, and errors propagate', async () => {
   const clock = new VirtualClock(0);
   const forever = async (): Promise<void> => {
     for (;;) await clock.sleep(1_000);

@@ -12,7 +12,7 @@ function withRights(privileges: TokenSpec['privileges']): Partial<Parameters<typ
   return { tokens: [{ id: 'proxwarden@pve!cli', secret: TOKEN.split('=').at(-1) ?? '', privileges }] };
 }
 
-test('a ping answers once the system is up', async () => {
+test('an agent ping succeeds once the guest OS is up', async () => {
   const bench = new Bench({ world: vmWorld({ agent: true, bootSeconds: 60 }) });
   assert.deepEqual(await bench.data('pve1', 'POST', `${AGENT}/ping`), { result: {} });
   await bench.task('pve1', 'POST', `${VM}/status/reset`);
@@ -26,7 +26,7 @@ test('a ping answers once the system is up', async () => {
   assert.equal(none.statusText, 'No QEMU guest agent configured');
 });
 
-test('without a carrier a service answers at its own address, and nothing else does', async () => {
+test('without a carrier, only a service at the VM’s own address responds', async () => {
   const net0 = 'virtio=BC:24:11:00:00:C9,bridge=vmbr0,link_down=1';
   const world = vmWorld({ agent: true, ip: '10.0.1.201/24', services: [SERVICE], config: { net0 } });
   const bench = new Bench({ world });
@@ -60,7 +60,7 @@ test('without a carrier a service answers at its own address, and nothing else d
   );
 });
 
-test('a ping needs one right, a program another; both may come from the pool', async () => {
+test('ping and exec need different privileges, and both may come from the pool', async () => {
   const asked = async (
     privileges: TokenSpec['privileges'],
     verb: string,

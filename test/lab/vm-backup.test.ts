@@ -19,7 +19,7 @@ async function beingSaved(): Promise<{ bench: Bench; upid: string }> {
   return { bench, upid };
 }
 
-test('a stopped VM that is being saved is called running, and has an interface', async () => {
+test('a stopped VM is reported as running during its backup, and has an interface', async () => {
   const { bench } = await beingSaved();
   assert.deepEqual(await statusOf(bench), ['running', 'prelaunch', 'backup']);
   const netstat = list(await bench.data('pve1', 'GET', '/nodes/pve1/netstat'));
@@ -31,7 +31,7 @@ test('a stopped VM that is being saved is called running, and has an interface',
   assert.deepEqual(await statusOf(bench), ['stopped', 'stopped', undefined]);
 });
 
-test('a start meanwhile is not refused: the guest runs, and goes on', async () => {
+test('a start during the backup succeeds, and the guest keeps running', async () => {
   const { bench, upid } = await beingSaved();
   assert.equal((await bench.task('pve1', 'POST', `${VM}/status/start`)).exitstatus, 'OK');
   assert.ok(bench.runs().includes('pve1/201'));
@@ -41,7 +41,7 @@ test('a start meanwhile is not refused: the guest runs, and goes on', async () =
   assert.ok(log.some(({ t }) => String(t).includes("kvm status changed after backup ('running')")));
 });
 
-test('a backup that is stopped leaves all as it was', async () => {
+test('a stopped backup leaves the VM unchanged', async () => {
   const { bench, upid } = await beingSaved();
   const task = `/nodes/pve1/tasks/${encodeURIComponent(upid)}`;
   await bench.data('pve1', 'DELETE', task);
@@ -52,7 +52,7 @@ test('a backup that is stopped leaves all as it was', async () => {
   assert.deepEqual(await statusOf(bench), ['stopped', 'stopped', undefined]);
 });
 
-test('a killed worker leaves it “running” for good, until root unlocks it', async () => {
+test('a killed worker leaves the VM reported as running until root unlocks it', async () => {
   const { bench } = await beingSaved();
   bench.lab.killWorker('vzdump', 201);
   await bench.clock.advance(600_000);
@@ -69,7 +69,7 @@ test('a killed worker leaves it “running” for good, until root unlocks it', 
   assert.deepEqual(await statusOf(bench), ['stopped', 'stopped', undefined]);
 });
 
-test('what QEMU could not start with breaks the backup of a stopped VM, not that of a running one', async () => {
+test('a config that QEMU cannot start breaks the backup of a stopped VM, but not of a running one', async () => {
   const config = { ide2: 'local:iso/gone.iso,media=cdrom', machine: 'pc-q35-11.0' };
   const stopped = new Bench({ world: vmWorld({ running: false, config }) });
   const failed = await stopped.task('pve1', 'POST', '/nodes/pve1/vzdump', SAVE);
@@ -82,7 +82,7 @@ test('what QEMU could not start with breaks the backup of a stopped VM, not that
   assert.equal((await running.task('pve1', 'POST', '/nodes/pve1/vzdump', SAVE)).exitstatus, 'OK');
 });
 
-test('mode stop asks the guest, and saves it while it runs again', async () => {
+test('mode stop shuts the guest down, and backs it up while it runs again', async () => {
   const obeys = new Bench({ world: vmWorld() });
   const { exitstatus, log } = await obeys.task('pve1', 'POST', '/nodes/pve1/vzdump', {
     ...SAVE,
@@ -99,7 +99,7 @@ test('mode stop asks the guest, and saves it while it runs again', async () => {
 
 const PBS = { id: 'pbs', type: 'pbs', path: '', content: ['backup'] };
 
-test('on a backup server: a snapshot of type vm, and a copy from it', async () => {
+test('a backup server stores a snapshot of type vm, from which a copy can be restored', async () => {
   const world = vmWorld({ diskMiB: 4096 });
   const bench = new Bench({ world: { ...world, storages: [...world.storages, PBS] } });
   const saved = await bench.task('pve1', 'POST', '/nodes/pve1/vzdump', { vmid: 201, storage: 'pbs' });
@@ -112,7 +112,7 @@ test('on a backup server: a snapshot of type vm, and a copy from it', async () =
   const upid = String(await bench.data('pve2', 'POST', '/nodes/pve2/qemu', copy));
   await bench.clock.advance(10_000);
   const config = record(await bench.data('pve2', 'GET', '/nodes/pve2/qemu/1201/config'));
-  assert.equal(config['lock'], 'create', 'as long as it goes on');
+  assert.equal(config['lock'], 'create', 'while the task runs');
   await bench.clock.advance(60_000);
   const task = await bench.data('pve2', 'GET', `/nodes/pve2/tasks/${encodeURIComponent(upid)}/status`);
   assert.equal(record(task)['exitstatus'], 'OK');
@@ -123,7 +123,7 @@ test('on a backup server: a snapshot of type vm, and a copy from it', async () =
   assert.deepEqual([left['memory'], left['lock'], left['scsi0']], ['128', undefined, undefined]);
 });
 
-test('extractconfig shows what the archive has, with a map of its drives', async () => {
+test('extractconfig shows the archived config with a map of its drives', async () => {
   const config = { scsi1: 'local:201/vm-201-disk-1.raw,backup=0,size=8G', unused0: 'local:201/old.raw' };
   const bench = new Bench({ world: vmWorld({ config }) });
   const volume = await backupOf(bench, 201);

@@ -1,4 +1,4 @@
-/** Tests surprising reasons why a VM doesn't start or stop. Measured: the numbers are sections of the facts. */
+/** Tests surprising reasons why a VM doesn't start or stop, as measured on real nodes (docs/proxmox.md “Virtual machines”). */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VM, vmWorld } from './vm-world.ts';
@@ -23,7 +23,7 @@ test('after a stop and a start the config is locked for half a minute: changes, 
   assert.ok(bench.clock.now() - begun < 40_000, 'within 40 s');
 });
 
-test('a shutdown that its guest does not obey holds the lock until its time is over; a stop may overrule it', async () => {
+test('a shutdown that the guest ignores holds the lock until its timeout; a stop may overrule it', async () => {
   const bench = new Bench({ world: vmWorld({ ignoresPowerButton: true }) });
   const upid = String(await bench.data('pve1', 'POST', `${VM}/status/shutdown`, { timeout: 90 }));
   await bench.clock.advance(2_000);
@@ -37,7 +37,7 @@ test('a shutdown that its guest does not obey holds the lock until its time is o
   assert.equal((await statusOf(bench))['status'], 'stopped');
 });
 
-test('a stop overrules no shutdown of another user, unless it may change the node', async () => {
+test('a stop by an ordinary user does not overrule another user’s shutdown', async () => {
   const privileges = { '/': ['Sys.Audit'], '/vms': ['VM.Audit', 'VM.PowerMgmt'] };
   const world = vmWorld({ ignoresPowerButton: true });
   const tokens = [...world.tokens, { id: 'other@pve!cli', secret: 's3cret', privileges }];
@@ -55,7 +55,7 @@ test('a stop overrules no shutdown of another user, unless it may change the nod
   assert.ok(bench.runs().includes('pve1/201'));
 });
 
-test('no stop overrules a shutdown of a VM that is under HA', async () => {
+test('a stop cannot overrule the shutdown of an HA-managed VM', async () => {
   const bench = new Bench({ world: vmWorld() });
   const enrolled = { sid: 'vm:201', state: 'started' };
   assert.equal((await bench.call('pve1', 'POST', '/cluster/ha/resources', enrolled)).status, 200);
@@ -65,7 +65,7 @@ test('no stop overrules a shutdown of a VM that is under HA', async () => {
   assert.match(String(await bench.data('pve1', 'POST', `${VM}/status/stop`)), /:hastop:201:/);
 });
 
-test('who obeys a shutdown: a system that is up, by its agent or by the power button', async () => {
+test('a VM obeys a shutdown only once its OS is up, through the agent or the power button', async () => {
   const shutdown = { timeout: 20 };
   const silent = new Bench({ world: vmWorld({ agent: 'silent', ignoresPowerButton: true }) });
   const refused = await silent.task('pve1', 'POST', `${VM}/status/shutdown`, shutdown);
@@ -81,10 +81,10 @@ test('who obeys a shutdown: a system that is up, by its agent or by the power bu
   await agent.clock.advance(60_000);
   await agent.task('pve1', 'POST', `${VM}/status/start`);
   const booting = await agent.task('pve1', 'POST', `${VM}/status/shutdown`, shutdown);
-  assert.equal(booting.exitstatus, 'VM quit/powerdown failed - got timeout', 'it boots');
+  assert.equal(booting.exitstatus, 'VM quit/powerdown failed - got timeout', 'the VM is still booting');
 });
 
-test('a QEMU that hangs is called running after three seconds, and takes 72 s to stop', async () => {
+test('a hung QEMU is reported as running after 3 s, and takes 72 s to stop', async () => {
   const bench = new Bench({ world: vmWorld() });
   bench.lab.hangVm(201);
   const asked = bench.clock.now();
@@ -96,7 +96,7 @@ test('a QEMU that hangs is called running after three seconds, and takes 72 s to
   assert.ok(bench.clock.now() - begun >= 72_000);
 });
 
-test('a paused VM is called running; start does not help, resume does', async () => {
+test('a paused VM is reported as running, and needs resume instead of start', async () => {
   const bench = new Bench({ world: vmWorld() });
   await bench.task('pve1', 'POST', `${VM}/status/suspend`);
   const { status, qmpstatus } = await statusOf(bench);
@@ -109,7 +109,7 @@ test('a paused VM is called running; start does not help, resume does', async ()
   assert.equal(bench.lab.running().find(({ vmid }) => vmid === 201)?.services[0]?.up, true);
 });
 
-test('a hibernated VM is stopped, can’t be backed up, and goes on where it was', async () => {
+test('a hibernated VM is stopped, cannot be backed up, and resumes where it was', async () => {
   const bench = new Bench({ world: vmWorld({ bootSeconds: 300 }) });
   const before = await bench.data('pve1', 'GET', `${VM}/config`);
   await bench.task('pve1', 'POST', `${VM}/status/suspend`, { todisk: 1 });
@@ -125,7 +125,7 @@ test('a hibernated VM is stopped, can’t be backed up, and goes on where it was
   assert.deepEqual(await bench.data('pve1', 'GET', `${VM}/config`), before);
 });
 
-test('a running VM takes over at once what it can; the rest waits for its next start', async () => {
+test('a running VM applies hot-pluggable changes at once, and the rest at its next start', async () => {
   const bench = new Bench({ world: vmWorld() });
   await bench.data('pve1', 'PUT', `${VM}/config`, { memory: 2048, onboot: 0 });
   const read = async (query?: Record<string, number>): Promise<unknown> =>
@@ -140,7 +140,7 @@ test('a running VM takes over at once what it can; the rest waits for its next s
   assert.equal(await read({ current: 1 }), '2048');
 });
 
-test('the guard stops a VM late: its guest is asked first', async () => {
+test('an autostart block stops a VM late, because it requests a shutdown first', async () => {
   const world = vmWorld({ node: 'pve3', ignoresPowerButton: true });
   const bench = new Bench({ world });
   bench.lab.cut('pve3');

@@ -1,4 +1,4 @@
-/** Tests the restore of a VM: what it brings back, what it destroys, and what it leaves when it breaks off. */
+/** Tests the restore of a VM: what it brings back, what it destroys, and what it leaves when it fails. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TokenSpec, VmSpec } from '../../lib/lab/spec.ts';
@@ -26,7 +26,7 @@ function cut(truncated: true | 'header'): Bench {
   return new Bench({ world: vmWorld({}, { backups }) });
 }
 
-test('one that breaks off leaves a VM without a lock and without disks, which can be started', async () => {
+test('a failed restore leaves a startable VM without a lock and without disks', async () => {
   const bench = cut(true);
   const { exitstatus, log } = await restore(bench);
   assert.match(exitstatus, /vma extract .* failed: exit code 133$/);
@@ -38,7 +38,7 @@ test('one that breaks off leaves a VM without a lock and without disks, which ca
   assert.equal((await bench.task('pve2', 'POST', `${COPY}/status/start`)).exitstatus, 'OK');
 });
 
-test('it looks the same while it goes on, and after its node died in it', async () => {
+test('a running restore, and one whose node failed, look the same as a failed one', async () => {
   const bench = new Bench({ world: vmWorld({ diskMiB: 4096 }) });
   const archive = await backupOf(bench, 201);
   await bench.data('pve2', 'POST', '/nodes/pve2/qemu', { vmid: 1201, archive, storage: 'local' });
@@ -52,7 +52,7 @@ test('it looks the same while it goes on, and after its node died in it', async 
   assert.equal((await bench.task('pve2', 'DELETE', COPY)).exitstatus, 'OK');
 });
 
-test('with force the old disks are gone once the header has been read; before that nothing is touched', async () => {
+test('a forced restore deletes the old disks once it has read the header, and not before', async () => {
   for (const [truncated, left] of [
     [true, 0],
     ['header', 1],
@@ -70,7 +70,7 @@ test('with force the old disks are gone once the header has been read; before th
   }
 });
 
-test('refused before anything is touched: a vmid in use, a running VM, a missing archive, disks in the call', async () => {
+test('a vmid in use, a running VM, a missing archive and disks in the call are refused before any change', async () => {
   const bench = new Bench({ world: vmWorld() });
   const archive = await backupOf(bench, 201);
   const asked = async (node: string, form: Readonly<Record<string, string | number>>): Promise<string> =>
@@ -97,7 +97,7 @@ test('refused before anything is touched: a vmid in use, a running VM, a missing
   assert.deepEqual(await configOf(bench), {});
 });
 
-test('unique: new MAC address and uuid, but a card of the call stays as it is', async () => {
+test('unique assigns a new MAC address and uuid, but keeps a network card given in the call', async () => {
   const bench = new Bench({ world: vmWorld() });
   const original = record(await bench.data('pve1', 'GET', '/nodes/pve1/qemu/201/config'));
   await restore(bench, { unique: 1 });
@@ -109,7 +109,7 @@ test('unique: new MAC address and uuid, but a card of the call stays as it is', 
   assert.equal((await configOf(bench))['net0'], net0);
 });
 
-test('what only root may bring back comes from the archive, by a token, too: args, a hookscript', async () => {
+test('a token restores root-only settings from the archive: args and a hookscript', async () => {
   const config = { args: '-name x', hookscript: 'local:snippets/hook.sh' };
   const bench = new Bench({ world: vmWorld({ config }) });
   assert.equal((await restore(bench)).exitstatus, 'OK');
@@ -130,7 +130,7 @@ const DEVICES: readonly (readonly [string, string, string | null])[] = [
   ['hostpci0', 'mapping=card', null],
 ];
 for (const [key, value, refused] of DEVICES)
-  test(`a token restores ${key}: ${value}? ${refused === null ? 'yes' : 'no, and leaves an empty VM'}`, async () => {
+  test(`a token ${refused === null ? 'restores' : 'leaves an empty VM when it fails to restore'} ${key}: ${value}`, async () => {
     const bench = new Bench({ world: vmWorld({ config: { [key]: value } }) });
     assert.equal((await restore(bench)).exitstatus, refused ?? 'OK');
     assert.equal((await configOf(bench))[key], refused === null ? value : undefined);
@@ -143,7 +143,7 @@ const MAPPED: readonly (readonly [string, string, string])[] = [
   ['rng0', 'source=/dev/hwrng', '/mapping/hwrng'],
 ];
 for (const [key, value, path] of MAPPED)
-  test(`${key}: ${value} comes back to whoever has the right to that mapping`, async () => {
+  test(`restoring ${key}: ${value} needs Mapping.Use on that mapping`, async () => {
     const restored = async (more: TokenSpec['privileges']): Promise<string> => {
       const rights = { '/': ['*'], '/mapping': [], ...more };
       const tokens = [
@@ -171,11 +171,11 @@ const MISSING: readonly (readonly [string, Partial<VmSpec>, string])[] = [
 for (const [what, spec, why] of MISSING)
   test(`a copy does not start where the node lacks ${what}`, async () => {
     const bench = new Bench({ world: vmWorld(spec) });
-    assert.equal((await restore(bench, { start: 1 })).exitstatus, 'OK', 'the start is a task of its own');
+    assert.equal((await restore(bench, { start: 1 })).exitstatus, 'OK', 'the start is a separate task');
     assert.equal((await bench.task('pve2', 'POST', `${COPY}/status/start`)).exitstatus, why);
   });
 
-test('a CD can only be taken out afterwards', async () => {
+test('a CD can be removed only after the restore', async () => {
   const bench = new Bench({ world: vmWorld({ config: { ide2: 'local:iso/debian.iso,media=cdrom' } }) });
   await restore(bench);
   await bench.data('pve2', 'PUT', `${COPY}/config`, { ide2: 'none,media=cdrom' });
@@ -191,7 +191,7 @@ test('a disk that is left out of backups is missing in the copy: its line become
   assert.equal(config['description'], `scsi1: ${scsi1}\nguest 201`);
 });
 
-test('rights: those on a pool are enough to restore into it, start, stop and delete there', async () => {
+test('privileges on a pool suffice to restore into it, and to start, stop and delete there', async () => {
   const storage = ['Datastore.Audit', 'Datastore.AllocateSpace'];
   const base: TokenSpec['privileges'] = {
     '/': ['Sys.Audit'],

@@ -14,7 +14,7 @@ async function ordered(bench: Bench, node: string, order: Quick): Promise<string
   return result.kind === 'ended' ? result.output : result.why;
 }
 
-test('a VM’s config is read, and its onboot written, also while its node is dead', async () => {
+test('a VM’s config can be read and its onboot written, even while its node is down', async () => {
   const bench = new Bench({ world: vmWorld() });
   assert.equal(await ordered(bench, 'pve1', { kind: 'list-onboot' }), 'CT 101 (dns)\nVM 201 (home)');
   bench.lab.kill('pve1');
@@ -33,7 +33,7 @@ test('a VM’s config is read, and its onboot written, also while its node is de
   );
 });
 
-test('a lock that a killed backup has left is taken away, and the VM can be stopped', async () => {
+test('the lock of a killed backup is removed, so the VM can be stopped', async () => {
   const bench = new Bench({ world: vmWorld({ running: false, diskMiB: 4096 }) });
   await bench.data('pve1', 'POST', '/nodes/pve1/vzdump', { vmid: 201, storage: 'nas' });
   await bench.clock.advance(10_000);
@@ -44,7 +44,7 @@ test('a lock that a killed backup has left is taken away, and the VM can be stop
   assert.equal((await bench.task('pve1', 'POST', `${VM}/status/stop`)).exitstatus, 'OK');
 });
 
-test('what a cut restore has left is deleted with its disks, a whole VM is not', async () => {
+test('the leftover of an interrupted restore is deleted with its disks, but a complete VM is not', async () => {
   const bench = new Bench({ world: vmWorld({ diskMiB: 4096 }) });
   const archive = await backupOf(bench, 201);
   await bench.data('pve2', 'POST', '/nodes/pve2/qemu', { vmid: 1201, archive, storage: 'local' });
@@ -61,7 +61,7 @@ test('what a cut restore has left is deleted with its disks, a whole VM is not',
   );
 });
 
-test('a new VM has an empty disk; one that fails leaves nothing, and one whose worker is killed a lock and its disk', async () => {
+test('a new VM has an empty disk; a failed creation leaves nothing, and a killed worker leaves a lock and the disk', async () => {
   const bench = new Bench({ world: vmWorld() });
   const path = '/nodes/pve2/qemu';
   const refused = await bench.call('pve2', 'POST', path, { vmid: 900, scsi0: 'nas:0.01' });

@@ -1,10 +1,10 @@
-/** Tests virtual machines as a genuine cluster has them: where they are like containers, and where not. */
+/** Tests virtual machines as a real cluster has them: where they are like containers, and where not. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { backupOf, VM, vmWorld } from './vm-world.ts';
 import { Bench, list, record } from './world.ts';
 
-test('a VM in lists, status and config', async () => {
+test('a VM appears in lists, and has a status and a config', async () => {
   const bench = new Bench({ world: vmWorld({ agent: true }) });
   const all = list(await bench.data('pve1', 'GET', '/cluster/resources', { type: 'vm' }));
   assert.deepEqual(
@@ -53,7 +53,7 @@ test('a vmid belongs to one guest, whatever its kind; each kind has its own path
   assert.equal(other.statusText, "unable to restore VM 101 - CT 101 already exists on node 'pve1'");
 });
 
-test('start, stop, shutdown, reboot and reset are tasks of their own names', async () => {
+test('start, stop, shutdown, reboot and reset each have their own task type', async () => {
   const bench = new Bench({ world: vmWorld() });
   for (const [verb, runs] of [
     ['shutdown', false],
@@ -72,7 +72,7 @@ test('start, stop, shutdown, reboot and reset are tasks of their own names', asy
   }
 });
 
-test('a backup, and a copy of it on another node', async () => {
+test('a VM can be backed up and restored on another node', async () => {
   const bench = new Bench({ world: vmWorld() });
   const { exitstatus, log } = await bench.task('pve1', 'POST', '/nodes/pve1/vzdump', {
     vmid: 201,
@@ -118,7 +118,7 @@ test('a backup, and a copy of it on another node', async () => {
   assert.deepEqual(bench.lab.volumes('pve2', 1201), []);
 });
 
-test('its node dies: its VMs start again on return, a guarded one does not', async () => {
+test('VMs start again when their failed node returns, unless they have an autostart block', async () => {
   const world = vmWorld();
   const vms = [
     ...(world.vms ?? []),

@@ -52,7 +52,7 @@ test('a backup in mode stop takes the container down for as long as it reads, an
   assert.doesNotMatch(inside, /lock:/);
 });
 
-test('the trap: a backup asked of the wrong node is "OK" and is none', async () => {
+test('a backup on the wrong node returns "OK" and creates nothing', async () => {
   const bench = new Bench();
   assert.equal(await bench.data('pve1', 'POST', '/nodes/pve2/vzdump', { ...NAS, vmid: 101 }), 'OK');
   assert.equal(
@@ -61,7 +61,7 @@ test('the trap: a backup asked of the wrong node is "OK" and is none', async () 
   );
 });
 
-test('one backup at a time on a node: the second waits, or gives up at once when told so', async () => {
+test('a second backup on a node waits for the first, or fails at once if it may not wait', async () => {
   const bench = new Bench();
   const first = String(
     await bench.data('pve1', 'POST', '/nodes/pve1/vzdump', { ...NAS, vmid: 101, bwlimit: 10_240 }),
@@ -100,7 +100,7 @@ test('a full storage fails the job in its log, leaves no archive and no lock, an
   );
 });
 
-test('a node that dies in mid-backup leaves the lock and a task of unexpected status', async () => {
+test('a node that fails during a backup leaves the lock, and a task with an unexpected status', async () => {
   const bench = new Bench();
   const upid = String(
     await bench.data('pve1', 'POST', '/nodes/pve1/vzdump', { ...NAS, mode: 'suspend', vmid: 101 }),
@@ -120,7 +120,7 @@ test('a node that dies in mid-backup leaves the lock and a task of unexpected st
   assert.match(next.log.join('\n'), /ERROR: Backup of VM 101 failed - CT is locked \(backup\)/);
 });
 
-test('a person can stop it: the job cleans up', async () => {
+test('a manually stopped backup cleans up', async () => {
   const bench = new Bench();
   const upid = String(
     await bench.data('pve1', 'POST', '/nodes/pve1/vzdump', { ...NAS, vmid: 101, bwlimit: 1_024 }),

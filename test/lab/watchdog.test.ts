@@ -26,10 +26,10 @@ test('a node with an active LRM that loses quorum resets itself after 66 s, and 
   const reset = bench.lab.events.find((e) => e.text === 'node pve1: its watchdog resets it');
   assert.equal(reset?.at, cutAt + 66_000);
   await bench.clock.advance(60_000);
-  assert.ok(!bench.runs().includes('pve1/101'), 'without quorum it starts nothing');
+  assert.ok(!bench.runs().includes('pve1/101'), 'without quorum the node starts nothing');
 });
 
-test('its last word stays as it was, with the time at which it was written', async () => {
+test('the LRM’s last status keeps its content and its timestamp', async () => {
   const bench = new Bench();
   await enrol(bench, 101);
   bench.lab.cut('pve1');
@@ -42,7 +42,7 @@ test('its last word stays as it was, with the time at which it was written', asy
   assert.notEqual((await lrm(bench, 'pve1'))['timestamp'], before['timestamp']);
 });
 
-test('no reset: of a node without resources, or whose quorum is back in time', async () => {
+test('a node does not reset if it has no resources, or regains quorum in time', async () => {
   const bench = new Bench();
   await enrol(bench, 101);
   bench.lab.cut('pve3');
@@ -68,10 +68,10 @@ test('ten minutes after its last resource is gone the LRM is idle, and no watchd
   assert.equal((await lrm(bench, 'pve1'))['state'], 'wait_for_agent_lock');
   bench.lab.cut('pve1');
   await bench.clock.advance(200_000);
-  assert.ok(bench.runs().includes('pve1/101'), 'it runs on, cut off');
+  assert.ok(bench.runs().includes('pve1/101'), 'the disconnected node keeps running');
 });
 
-test('a guard arms the node that returns, for ten minutes after it is gone; a restart of the LRM ends that at once', async () => {
+test('an autostart block arms the returning node’s watchdog until 10 min after its removal, or until the LRM restarts', async () => {
   for (const restarted of [false, true]) {
     const bench = new Bench({ world: { ...WORLD, version: '9.1.10' } });
     bench.lab.kill('pve1');
@@ -97,12 +97,12 @@ test('a guard arms the node that returns, for ten minutes after it is gone; a re
   }
 });
 
-test('shutdown by API: guests first, API gone after 15 s, off after 20 s, its watchdog closed', async () => {
+test('a shutdown by API stops the guests, the API after 15 s and the node after 20 s, and closes the watchdog', async () => {
   const bench = new Bench();
   await enrol(bench, 101);
   const at = bench.clock.now();
   assert.equal(await bench.data('pve2', 'POST', '/nodes/pve1/status', { command: 'shutdown' }), null);
-  assert.ok(bench.runs().includes('pve1/101'), 'it answers at once');
+  assert.ok(bench.runs().includes('pve1/101'), 'the response comes at once');
   await bench.clock.advance(6_000);
   assert.ok(!bench.runs().includes('pve1/101'));
   assert.equal((await bench.call('pve2', 'GET', '/nodes/pve1/status')).status, 200);
@@ -115,7 +115,7 @@ test('shutdown by API: guests first, API gone after 15 s, off after 20 s, its wa
   assert.deepEqual((await lrm(bench, 'pve1'))['mode'], 'shutdown');
 });
 
-test('a node that loses its power while it shuts down, and is on again, is left alone', async () => {
+test('a shutdown does not continue after the node loses power and boots again', async () => {
   const bench = new Bench();
   await bench.data('pve2', 'POST', '/nodes/pve1/status', { command: 'shutdown' });
   await bench.clock.advance(3_000);

@@ -49,7 +49,7 @@ export function countingHex(): (bytes: number) => string {
     }).join('');
 }
 
-/** A lab on a virtual clock, with short ways to ask it. */
+/** A lab on a virtual clock, with helpers for API calls. */
 export class Bench {
   readonly clock = new VirtualClock();
   readonly lab: Lab;
@@ -85,7 +85,7 @@ export class Bench {
     );
   }
 
-  /** The `data` of an answer that must be 200. */
+  /** The `data` of a response that must be 200. */
   async data(
     node: string,
     method: string,

@@ -36,7 +36,7 @@ interface Api {
   readonly servernames: (string | false | null | undefined)[];
 }
 
-/** Answers each request after a moment, the first ones not before `together` of them are in flight. Both ::1 and 127.0.0.1 lead to it. */
+/** Responds after a moment, but not before `together` requests are in flight. Listens on both ::1 and 127.0.0.1. */
 async function serve(t: TestContext, id: Identity, together = 1): Promise<Api> {
   const seen = { bytes: 0, connections: 0, inFlight: 0, mostInFlight: 0, heard: [] as string[] };
   const servernames: Api['servernames'] = [];
@@ -77,7 +77,7 @@ async function serve(t: TestContext, id: Identity, together = 1): Promise<Api> {
   const address = four.address();
   assert(address !== null && typeof address === 'object');
   const six = make().listen(address.port, '::1');
-  // A machine without IPv6 reports an error, and is not asked there.
+  // A machine without IPv6 reports an error, and gets no requests there.
   await Promise.race([once(six, 'listening'), once(six, 'error')]);
   return Object.assign(seen, { port: address.port, servernames });
 }
@@ -101,7 +101,7 @@ function pin(...ids: Identity[]): Tls {
   return { kind: 'fingerprint', sha256: ids.map((id) => new X509Certificate(id.cert).fingerprint256) };
 }
 
-test('sixty calls at once: all answered, eight at a time, over eight connections that are used again', async (t) => {
+test('sixty concurrent calls run eight at a time over eight reused connections', async (t) => {
   const id = await identity();
   const server = await serve(t, id, 8);
   const api = client(t, server.port, pin(id));
@@ -116,7 +116,7 @@ test('sixty calls at once: all answered, eight at a time, over eight connections
   assert.deepEqual([server.heard.length, server.mostInFlight, server.connections], [125, 8, 8]);
 });
 
-test('another certificate than the pinned one gets neither password nor token, nor anything else', async (t) => {
+test('a server with a certificate other than the pinned one receives no password, token or other data', async (t) => {
   const [pinned, shown] = [await identity(), await identity()];
   const server = await serve(t, shown);
   for (const user of [true, false]) {
@@ -129,7 +129,7 @@ test('another certificate than the pinned one gets neither password nor token, n
     }
     assert.equal((await api.endpointView(api.endpoints[0] ?? '')).failure, 'tls');
   }
-  assert(server.connections >= 2, 'it was connected to');
+  assert(server.connections >= 2, 'the client did not connect');
   assert.deepEqual([server.bytes, server.heard], [0, []]);
   const right = client(t, server.port, pin(pinned, shown), '127.0.0.1', true);
   await right.version();
@@ -137,7 +137,7 @@ test('another certificate than the pinned one gets neither password nor token, n
 });
 
 for (const name of NAMES)
-  test(`an endpoint by ${name}: pinned, or by a CA that vouches for it`, async (t) => {
+  test(`an endpoint at ${name} is verified by a pinned fingerprint or by a CA`, async (t) => {
     const authority = await identity({ isCa: true, common: 'authority' });
     const id = await identity({ ca: authority, common: 'leaf', addresses: ['127.0.0.1', '::1'] });
     const server = await serve(t, id);
@@ -145,7 +145,7 @@ for (const name of NAMES)
     writeFileSync(file, authority.cert);
     for (const tls of [pin(id), { kind: 'ca', path: file } as const])
       assert.equal(await client(t, server.port, tls, name).version(), '8.4.21');
-    // A name is asked for in the handshake, an address never is.
+    // The handshake carries a host name (SNI), but never an address.
     assert.deepEqual(new Set(server.servernames), new Set([name === 'localhost' ? 'localhost' : false]));
     const elsewhere = await serve(
       t,

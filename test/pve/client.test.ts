@@ -33,7 +33,7 @@ async function failure(promise: Promise<unknown>): Promise<PveError> {
 
 const VERSION = { version: '8.4.21' };
 
-test('a read goes on to the next endpoint when one is dead, and remembers that', async (t) => {
+test('a read moves on to the next endpoint when one is down, and keeps using it', async (t) => {
   const dead = await closedEndpoint();
   const second = await started(t, (_, response) => json(response, VERSION));
   const third = await started(t, (_, response) => json(response, VERSION));
@@ -52,7 +52,7 @@ for (const [status, reason] of [
   [401, 'Authentication failed!'],
   [502, 'Bad Gateway'],
 ] as const)
-  test(`an answer is never asked for elsewhere: ${status}`, async (t) => {
+  test(`a ${status} response is not retried on another endpoint`, async (t) => {
     const first = await started(t, (_, response) => refuse(response, status, reason));
     const second = await started(t, (_, response) => json(response, VERSION));
     const api = client([first.endpoint, second.endpoint]);
@@ -61,7 +61,7 @@ for (const [status, reason] of [
     assert.deepEqual([first.seen.length, second.seen.length], [1, 0]);
   });
 
-test('when no endpoint answers, each is named with its reason', async () => {
+test('when no endpoint responds, the error names each with its reason', async () => {
   const [one, two] = [await closedEndpoint(), await closedEndpoint()];
   const api = client([one, two]);
   const error = await failure(api.version());
@@ -73,7 +73,7 @@ test('when no endpoint answers, each is named with its reason', async () => {
   await api.close();
 });
 
-test('a node that hangs behind an endpoint is not held against the endpoint', async (t) => {
+test('a hung node behind an endpoint does not mark the endpoint as down', async (t) => {
   const first = await started(t, (request, response) => {
     if (request.url?.startsWith('/api2/json/nodes/') !== true) json(response, VERSION);
   });
@@ -85,7 +85,7 @@ test('a node that hangs behind an endpoint is not held against the endpoint', as
   assert.deepEqual(first.seen, ['GET /api2/json/nodes/pve3/netstat', 'GET /api2/json/version']);
 });
 
-test('a write goes to the used endpoint only, even when that is dead', async (t) => {
+test('a write goes only to the current endpoint, even if that is down', async (t) => {
   const dead = await closedEndpoint();
   const other = await started(t, (_, response) => json(response, UPID));
   const api = client([dead, other.endpoint]);
@@ -111,7 +111,7 @@ const OUTCOMES: readonly (readonly [number, string, Outcome])[] = [
   [504, 'Gateway Timeout', 'unknown'],
 ];
 for (const [status, reason, outcome] of OUTCOMES)
-  test(`a write answered with ${status} is ${outcome}`, async (t) => {
+  test(`a write that gets a ${status} has the outcome ${outcome}`, async (t) => {
     const server = await started(t, (_, response) => refuse(response, status, reason));
     const api = client([server.endpoint]);
     t.after(() => api.close());
@@ -120,7 +120,7 @@ for (const [status, reason, outcome] of OUTCOMES)
     assert.equal(server.seen.length, 1);
   });
 
-test('vzdump on the wrong node says OK and makes nothing', async (t) => {
+test('a vzdump that returns "OK" instead of a UPID is an error', async (t) => {
   const server = await started(t, (_, response) => json(response, 'OK'));
   const api = client([server.endpoint]);
   t.after(() => api.close());
@@ -129,14 +129,14 @@ test('vzdump on the wrong node says OK and makes nothing', async (t) => {
   assert.equal(error.outcome, 'refused');
 });
 
-test('a write whose 200 is not what was expected may have been carried out', async (t) => {
+test('a write with an unexpected 200 response has an unknown outcome', async (t) => {
   const server = await started(t, (_, response) => json(response, null));
   const api = client([server.endpoint]);
   t.after(() => api.close());
   assert.equal((await failure(api.stop('pve1', 101))).outcome, 'unknown');
 });
 
-test('the restore request, exactly', async (t) => {
+test('a restore sends exactly the expected parameters', async (t) => {
   let sent = '';
   let type: string | undefined;
   const server = await started(t, (request, response, body) => {
@@ -167,7 +167,7 @@ test('the restore request, exactly', async (t) => {
   });
 });
 
-test('setConfig: nothing to set becomes a deletion, what is not given is not sent', async (t) => {
+test('setConfig deletes empty values, and does not send omitted ones', async (t) => {
   const bodies: string[] = [];
   const server = await started(t, (_, response, body) => {
     bodies.push(body);
@@ -201,7 +201,7 @@ const CONFIG = {
   net0: 'hwaddr=BC:24:11:27:3A:83,ip=10.0.0.1/24',
 };
 
-test('guestDetail: config, status, and who stopped it', async (t) => {
+test('guestDetail returns the config, the status, and who stopped the guest', async (t) => {
   const server = await started(t, (request, response) => {
     const url = new URL(request.url ?? '', 'http://x');
     if (url.pathname.endsWith('/config')) return json(response, CONFIG);
@@ -234,7 +234,7 @@ test('guestDetail: config, status, and who stopped it', async (t) => {
   });
 });
 
-test('guestDetail: a virtual machine in a backup is stopped only if that has found it so', async (t) => {
+test('guestDetail reports a VM in a backup as stopped only if the backup found it stopped', async (t) => {
   let found = 'running';
   let lock: string | undefined = 'backup';
   let tasks = [{ type: 'vzdump', id: '101', end: {} }];
@@ -268,7 +268,7 @@ test('guestDetail: a virtual machine in a backup is stopped only if that has fou
   found = 'stopped';
   assert.equal(await status(), 'stopped');
 
-  // That backup was killed, so nobody starts the guest, whatever the backup had found. A backup of another machine changes
+  // That backup was killed, so nothing starts the guest, whatever the backup had found. A backup of another VM changes
   // nothing.
   found = 'running';
   tasks = [{ type: 'vzdump', id: '102', end: {} }];
@@ -281,7 +281,7 @@ test('guestDetail: a virtual machine in a backup is stopped only if that has fou
   assert.equal(await status(), 'running');
 });
 
-test('guestDetail: a silent node leaves the status open, a missing container is an error', async (t) => {
+test('guestDetail has no status if the node does not respond, and fails for a missing container', async (t) => {
   let silent = true;
   const server = await started(t, (request, response) => {
     if (!silent) refuse(response, 500, "Configuration file 'nodes/pve1/lxc/101.conf' does not exist");
@@ -299,14 +299,14 @@ test('guestDetail: a silent node leaves the status open, a missing container is 
   );
 });
 
-test('nodeAnswers: silence and 595/596 are no, everything else is a sign of life', async (t) => {
+test('nodeAnswers is false for no response, 595 and 596, and true for any other response', async (t) => {
   const answers: Record<string, Handler> = {
     up: (_, response) => json(response, { uptime: 1 }),
     forbidden: (_, response) => refuse(response, 403, 'Permission check failed (/nodes/x, Sys.Audit)'),
     odd: (_, response) => refuse(response, 500, 'got weird'),
     unreachable: (_, response) => refuse(response, 595, 'No route to host'),
     hung: (_, response) => refuse(response, 596, 'Connection timed out'),
-    // The node lives, but can't be asked anything; its ping counts as a sign of life.
+    // The node is online but cannot be queried; its ping shows that it is up.
     distrusted: (_, response) =>
       refuse(response, 596, 'tls_process_server_certificate: certificate verify failed'),
     silent: () => undefined,
@@ -318,13 +318,13 @@ test('nodeAnswers: silence and 595/596 are no, everything else is a sign of life
   const api = client([server.endpoint], { timeoutMs: 5000 });
   t.after(() => api.close());
   const found = await Promise.all(
-    // Only the silent one has to run out of time.
+    // Only the unresponsive node has to time out.
     Object.keys(answers).map((node) => api.nodeAnswers(node, { timeoutMs: node === 'silent' ? 300 : 5000 })),
   );
   assert.deepEqual(found, [true, true, true, false, false, false, false, false]);
 });
 
-test('endpointView: quorate member, stand-alone node, refused token, dead endpoint', async (t) => {
+test('endpointView describes a cluster member, a stand-alone node, a rejected token and an unreachable endpoint', async (t) => {
   const member = await started(t, (_, response) =>
     json(response, [
       { type: 'cluster', name: 'home', quorate: 0, nodes: 2 },
@@ -368,7 +368,7 @@ test('endpointView: quorate member, stand-alone node, refused token, dead endpoi
   assert.deepEqual([gone.ok, gone.failure, gone.quorate, gone.online], [false, 'network', false, []]);
 });
 
-test("endpointView: a member that can't say whether it has quorum is not called quorate, and says why", async (t) => {
+test('endpointView does not report quorum if the member cannot confirm it, and gives the reason', async (t) => {
   const member = await started(t, ({ url }, response) => {
     if (url?.endsWith('/cluster/status') !== true) return refuse(response, 500, 'got timeout');
     json(response, [
@@ -383,7 +383,7 @@ test("endpointView: a member that can't say whether it has quorum is not called 
   assert.match(error ?? '', /reading whether the node has quorum: .*got timeout/);
 });
 
-test('privileges are held whether they propagate or not', async (t) => {
+test('privileges count whether they propagate or not', async (t) => {
   const server = await started(t, (_, response) =>
     json(response, { '/': { 'Sys.Console': 0, 'Sys.Audit': 1 } }),
   );
@@ -392,7 +392,7 @@ test('privileges are held whether they propagate or not', async (t) => {
   assert.deepEqual(await api.permissions(), { '/': ['Sys.Audit', 'Sys.Console'] });
 });
 
-test('a missing privilege names itself, its path and the command', async (t) => {
+test('the error for a missing privilege names the privilege, its path and the command', async (t) => {
   const server = await started(t, (_, response) =>
     refuse(response, 403, 'Permission check failed (/vms/101, VM.PowerMgmt)'),
   );
@@ -405,7 +405,7 @@ test('a missing privilege names itself, its path and the command', async (t) => 
   );
 });
 
-test('a certificate between two nodes that is not trusted: nothing was sent, and what mends it', async (t) => {
+test('an untrusted certificate between two nodes counts as not sent, and the hint names the fix', async (t) => {
   const { endpoint } = await started(t, (_, response) =>
     refuse(response, 596, 'tls_process_server_certificate: certificate verify failed'),
   );
@@ -415,7 +415,7 @@ test('a certificate between two nodes that is not trusted: nothing was sent, and
   assert.match(error.hint ?? '', /pvecm updatecerts --force/);
 });
 
-test('400: the parameters at fault are named', async (t) => {
+test('the error for a 400 names the invalid parameters', async (t) => {
   const server = await started(t, (_, response) =>
     refuse(response, 400, 'Parameter verification failed.', {
       data: null,
@@ -432,7 +432,7 @@ test('400: the parameters at fault are named', async (t) => {
   );
 });
 
-test('a taken vmid can be told from other refusals', async (t) => {
+test('a vmid in use can be distinguished from other errors', async (t) => {
   const server = await started(t, (_, response) =>
     refuse(response, 500, "CT 201 already exists on node 'pve1'"),
   );
@@ -466,7 +466,7 @@ test('task logs are read to their end, in pages; an unknown task has none', asyn
   assert.deepEqual(await api.taskLog(UPID.replace('pve1', 'pve2')), []);
 });
 
-test('a refused connection is not-sent even if the dispatcher says that it has begun', async () => {
+test('a refused connection counts as not sent even if the dispatcher reports that the request started', async () => {
   class Eager extends Dispatcher {
     override dispatch(options: Dispatcher.DispatchOptions, handler: Dispatcher.DispatchHandler): boolean {
       const error = Object.assign(new Error(`connect to ${String(options.origin)}`), {
@@ -489,7 +489,7 @@ test('a refused connection is not-sent even if the dispatcher says that it has b
   assert.equal((await failure(api.start('pve1', 101))).outcome, 'not-sent');
 });
 
-test('an aborted call says what is known of it', async (t) => {
+test('an aborted call reports whether it may have been sent', async (t) => {
   const controller = new AbortController();
   const server = await started(t, () => controller.abort(new Error('SIGTERM')));
   const other = await started(t, (_, response) => json(response, VERSION));
@@ -505,7 +505,7 @@ test('an aborted call says what is known of it', async (t) => {
   assert.equal(other.seen.length, 0);
 });
 
-test('a token of another form is refused without being repeated', () => {
+test('a malformed token is refused without being printed', () => {
   for (const token of [
     '',
     'hunter2',
@@ -531,7 +531,7 @@ test('a token of another form is refused without being repeated', () => {
     );
 });
 
-test('where a stop may overrule no shutdown it is asked for without: under HA, and in early releases', async (t) => {
+test('a stop is retried without overrule-shutdown where that is refused: under HA, and in early releases', async (t) => {
   const sent: string[] = [];
   const server = await serve((request, response, body) => {
     if (request.url?.endsWith('/cluster/resources') === true)

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { explainResponse } from '../../lib/pve/http/messages.ts';
 
-/** The answers in recording 23 and in Proxmox's source to a token that may not make test copies. */
+/** The errors, from recording 23 and Proxmox's source, for a token without the privileges for test restores. */
 function said(raw: string): string {
   const { message, hint } = explainResponse({
     cluster: 'home',
@@ -16,12 +16,12 @@ function said(raw: string): string {
   return `${message} ${hint ?? ''}`;
 }
 
-test('a token that may make no test copies gets the command that lets it, and no more', () => {
+test('only a token that lacks the privileges for test restores gets the command that grants them', () => {
   const line = /`proxwarden init --rights` gives it what it needs for copies/;
   assert.match(said("Permission check failed (pool 'proxwarden-drill' does not exist)"), line);
   assert.match(said('Permission check failed (/vms/999000101, VM.Config.Network)'), line);
   assert.match(said('Permission check failed (/vms/999000101, VM.GuestAgent.Unrestricted)'), line);
-  // For any other right, and any other container, the message is as before.
+  // Other privileges and other guests get the general message.
   assert.doesNotMatch(said('Permission check failed (/vms/999000101, VM.Allocate)'), line);
   assert.doesNotMatch(said('Permission check failed (/vms/101, VM.Config.Network)'), line);
 });

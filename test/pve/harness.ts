@@ -1,4 +1,4 @@
-/** A client with a real server on loopback, and a clock that passes at once. */
+/** A client with a real server on loopback, and a clock that never waits. */
 import {
   createServer,
   type IncomingMessage,
@@ -68,7 +68,7 @@ export function serve(handler: Handler): Promise<TestServer> {
   return listening(createServer(listener(seen, handler)), seen, 'http');
 }
 
-/** HTTPS with a certificate of its own; `ca` is what a client must trust. */
+/** HTTPS with a self-signed certificate; `ca` is what a client must trust. */
 export async function serveTls(handler: Handler): Promise<TestServer & { ca: string }> {
   const pems = await generate([{ name: 'commonName', value: '127.0.0.1' }], {
     keySize: 2048,

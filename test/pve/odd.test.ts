@@ -1,4 +1,4 @@
-/** Tests what an odd field or row does to a reply: it is unknown, skipped and reported, or makes the reply unusable. */
+/** Tests what a malformed field or row does to a reply: it is unknown, skipped and reported, or makes the reply unusable. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type * as z from 'zod';
@@ -11,7 +11,7 @@ import * as schemas from '../../lib/pve/replies/schemas.ts';
 import { NodesReply } from '../../lib/pve/resources/survey.ts';
 import { UPID } from './harness.ts';
 
-/** An s3fs mount says that it has 16 EiB. */
+/** An s3fs mount reports a size of 16 EiB. */
 const EIB = 18_446_744_073_692_774_400;
 const ODD: readonly unknown[] = [EIB, null, {}, [], [null], '\u0000', true, -1, 0.5];
 
@@ -40,13 +40,13 @@ const choices: Lists = {
 };
 
 for (const [what, [schema, row]] of Object.entries(choices))
-  test(`an odd row leaves the other ${what} as they are, and is either read or reported`, () => {
+  test(`a malformed row is either read or reported, and does not affect the other ${what}`, () => {
     const [plain] = read(schema, [row]).data;
     for (const odd of spoiled(row)) {
       const { data, skipped } = read(schema, [odd, row]);
       assert.deepEqual([data.at(-1), data.length + skipped.length], [plain, 2], JSON.stringify(odd));
     }
-    assert.equal(readReply(schema, [{ x: 1 }]).ok, false, 'no row is readable: it is another list');
+    assert.equal(readReply(schema, [{ x: 1 }]).ok, false, 'a reply without any readable row is unusable');
   });
 
 const evidence: Lists = {
@@ -61,7 +61,7 @@ const evidence: Lists = {
 };
 
 for (const [what, [schema, row]] of Object.entries(evidence))
-  test(`a list of ${what} is complete, or unusable`, () => {
+  test(`a list of ${what} is either complete or unusable`, () => {
     assert.equal(read(schema, [row, row]).data.length, 2);
     for (const odd of [...spoiled(row), {}]) {
       const reply = readReply(schema, [odd, row]);
@@ -107,7 +107,7 @@ function resources(...entries: readonly unknown[]) {
   return resourcesFrom(read(schemas.ResourcesReply, entries).data);
 }
 
-test('a storage of 16 EiB has no known size, and the rest of the cluster counts', () => {
+test('a storage of 16 EiB has an unknown size, and does not affect the other resources', () => {
   const { nodes, guests, storages } = resources(
     NODE,
     { ...STORE, storage: 's3', maxdisk: EIB },
@@ -124,7 +124,7 @@ test('a storage of 16 EiB has no known size, and the rest of the cluster counts'
   );
 });
 
-test('an odd storage leaves the other resources as they are, and is either read or reported', () => {
+test('a malformed storage is either read or reported, and does not affect the other resources', () => {
   const plain = read(schemas.ResourcesReply, [NODE, GUEST, STORE]).data;
   for (const odd of spoiled(STORE)) {
     const { data, skipped } = read(schemas.ResourcesReply, [NODE, GUEST, STORE, odd]);
@@ -132,7 +132,7 @@ test('an odd storage leaves the other resources as they are, and is either read 
   }
 });
 
-test('a guest or a node that can’t be read does not seem to be absent', () => {
+test('an unreadable guest or node is not treated as absent', () => {
   for (const odd of [
     { ...GUEST, vmid: null },
     { ...GUEST, node: null },
@@ -142,7 +142,7 @@ test('a guest or a node that can’t be read does not seem to be absent', () => 
     assert.equal(readReply(schemas.ResourcesReply, [NODE, GUEST, odd]).ok, false, JSON.stringify(odd));
 });
 
-test('what a node does not tell of its storages is not known: only beside others is one inactive', () => {
+test('a storage with unknown status on an online node is inactive only if the node reports other storages', () => {
   const active = (...entries: readonly unknown[]): boolean[] =>
     resources(...entries).storages.map((storage) => storage.active);
   const unknown = { ...STORE, status: 'unknown', maxdisk: undefined, disk: undefined };
@@ -152,7 +152,7 @@ test('what a node does not tell of its storages is not known: only beside others
   assert.deepEqual(active({ ...NODE, status: 'offline' }, unknown, nas), [false, false]);
 });
 
-test('a cluster that can’t say that it is one is no lone node', () => {
+test('an unreadable cluster entry does not make the node stand-alone', () => {
   const node = { type: 'node', name: 'pve1', online: 1, local: 1 };
   const view = (cluster: unknown) => endpointViewFrom('x', schemas.ClusterStatusReply.parse([cluster, node]));
   assert.equal(view({ type: 'cluster', name: 'home', quorate: '1' }).standalone, false);
@@ -160,25 +160,29 @@ test('a cluster that can’t say that it is one is no lone node', () => {
   assert.throws(() => view({ name: 'home', quorate: 1 }));
 });
 
-test('tasks: an odd field is read from the UPID, an odd UPID leaves open what was asked for', () => {
+test('a malformed task field is read from the UPID, and a malformed UPID makes the list unusable', () => {
   const entry = (task: Entry) => taskEntries(schemas.TasksReply.parse([task]), 'root@pam')[0];
   const plain = { upid: UPID, starttime: 1_795_162_109, endtime: 1_795_162_120, status: 'OK' };
   const { startedAt } = entry({ upid: UPID }) ?? {};
   assert.ok(startedAt !== undefined);
   for (const odd of ODD.filter((each) => typeof each !== 'number'))
     assert.equal(entry({ ...plain, starttime: odd })?.startedAt, startedAt);
-  assert.equal(entry({ ...plain, endtime: null })?.exitstatus, 'OK', 'it has ended');
-  assert.equal(entry({ ...plain, endtime: null, status: 'RUNNING' })?.endedAt, null, 'it still runs');
+  assert.equal(entry({ ...plain, endtime: null })?.exitstatus, 'OK', 'the task has ended');
+  assert.equal(
+    entry({ ...plain, endtime: null, status: 'RUNNING' })?.endedAt,
+    null,
+    'the task is still running',
+  );
   assert.throws(() => schemas.TasksReply.parse([plain, { ...plain, upid: 'UPID:' }]));
 });
 
-test('HA: an entry without a state may start its guest', () => {
+test('an HA entry without a state counts as started', () => {
   const [entry] = schemas.HaResourcesReply.parse([{ sid: 'ct:101', state: null, comment: 1 }]);
   assert.deepEqual([entry?.state, entry?.group, entry?.comment], ['started', undefined, '1']);
   assert.throws(() => schemas.HaResourcesReply.parse([{ sid: null }]));
 });
 
-test('a config whose onboot can’t be read is not one without onboot', () => {
+test('an unreadable onboot is not treated as unset', () => {
   assert.throws(() => schemas.ConfigReply.parse({ onboot: {} }));
   assert.ok(configFacts(configFromReply(schemas.ConfigReply.parse({ onboot: 'yes', new: {} }))).onboot);
 });

@@ -1,4 +1,4 @@
-/** Tests configs of virtual machines as people have them: every form that Proxmox VE's schema allows must be read. */
+/** Tests real-world configs of virtual machines: every form that Proxmox VE's schema allows must be read. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseArchivedConfig } from '../../lib/pve/replies/guest.ts';
@@ -8,14 +8,14 @@ function factsOf(config: Readonly<Record<string, unknown>>) {
   return configFacts(configFromReply({ ...config }), 'qemu');
 }
 
-test('the map of its drives that an archive has behind the config is no part of its notes', () => {
+test('the drive map after an archived config is not part of the notes', () => {
   const text = '#my notes\n#second line\nname: home\nscsi0: local:201/vm-201-disk-0.raw,size=8G\n';
   const map = '#qmdump#map:scsi0:drive-scsi0:local:raw:\n';
   assert.equal(parseArchivedConfig(`${text}${map}`, 'qemu').description, 'my notes\nsecond line');
   assert.equal(configFromText(map).values['description'], undefined);
 });
 
-test('an agent is there however its options are written', () => {
+test('the agent setting is read in every notation', () => {
   const has = (agent: string | number): boolean | undefined => factsOf({ agent }).config.vm?.agent;
   for (const agent of [
     1,
@@ -40,11 +40,11 @@ test('memory, machine and processor are read with and without the names of their
     assert.deepEqual([memMax, config.vm?.machine, config.vm?.cpu], [2048 * 1024 * 1024, 'q35', 'host']);
 });
 
-test('QEMU runs any processor, so none is asked of a node', () => {
+test('a VM requires no node architecture, because QEMU can emulate any', () => {
   assert.equal(factsOf({ arch: 'x86_64' }).config.arch, null);
 });
 
-test('what is a device of the node, and what only looks like one', () => {
+test('distinguishes host devices from virtual ones', () => {
   const { devices } = factsOf({
     serial0: 'socket',
     serial1: '/dev/ttyS0',
@@ -61,7 +61,7 @@ test('what is a device of the node, and what only looks like one', () => {
     assert.deepEqual(factsOf({ rng0 }).config.devices, [{ key: 'rng0', path: '/dev/hwrng' }]);
 });
 
-test('a card without a MAC address, several cards, a linked clone, snapshots and a saved state', () => {
+test('reads a card without a MAC address, several cards, a linked clone, snapshots and a saved state', () => {
   const facts = factsOf({
     name: 'win',
     onboot: '1',

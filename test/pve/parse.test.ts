@@ -8,7 +8,7 @@ import { ContentReply, TasksReply } from '../../lib/pve/replies/schemas.ts';
 
 const NET = 'name=eth0,bridge=vmbr0,gw=10.88.0.254,hwaddr=bc:24:11:27:3a:83,ip=10.88.0.101/24,type=veth';
 
-test('a config from the API: identity, switches, description', () => {
+test('reads the identity, flags and description from an API config', () => {
   const facts = configFacts(
     configFromReply({
       net0: NET,
@@ -66,13 +66,13 @@ test('a config from the API: identity, switches, description', () => {
   });
 });
 
-test('without memory and disk sizes: PVE’s default, and no size at all', () => {
+test('missing memory gets PVE’s default, and a missing disk size is unknown', () => {
   const facts = configFacts(configFromText('unprivileged: 1\nrootfs: zfs:subvol-1\n'));
   assert.equal(facts.memMax, 512 * 1024 * 1024);
   assert.equal(volumeBytes(facts.config), null);
 });
 
-test('everything that a restore can trip over, as it is written', () => {
+test('reads every setting that can break a restore', () => {
   const text = [
     'arch: arm64',
     'protection: 1',
@@ -140,7 +140,7 @@ test('everything that a restore can trip over, as it is written', () => {
   });
 });
 
-test('raw lxc lines in the API’s form', () => {
+test('reads raw lxc lines in the API’s form', () => {
   const facts = configFacts(
     configFromReply({ unprivileged: 1, features: 'nesting=1', lxc: [['lxc.idmap', 'u 0 100000 65536']] }),
   );
@@ -148,7 +148,7 @@ test('raw lxc lines in the API’s form', () => {
   assert.equal(facts.config.privileged, false);
 });
 
-test('the config in an archive: percent-encoded description with a lineage line, snapshots ignored', () => {
+test('reads an archived config with a percent-encoded description and a lineage line, and ignores snapshots', () => {
   const lineage = {
     container: 'dns',
     cluster: 'home',
@@ -174,7 +174,7 @@ test('the config in an archive: percent-encoded description with a lineage line,
   assert.equal(archived.config.memory, 256 * 1024 * 1024);
 });
 
-test('backups: of containers and virtual machines, PBS snapshots with their verification, times in ms', () => {
+test('reads container and VM backups, with PBS verification and times in ms', () => {
   const views = backupViews(
     { cluster: 'home', storage: 'pbs' },
     ContentReply.parse([
@@ -212,7 +212,7 @@ test('backups: of containers and virtual machines, PBS snapshots with their veri
   assert.deepEqual([views[0]?.cluster, views[0]?.storage], ['home', 'pbs']);
 });
 
-test('the last power task: newest that has ended, with the token in its user', () => {
+test('the last power task is the newest finished one, and its user includes the token', () => {
   const task = { node: 'pve1', id: '101', user: 'a@pve', status: 'OK' };
   const entries = taskEntries(
     TasksReply.parse([
@@ -256,7 +256,7 @@ test('the last power task: newest that has ended, with the token in its user', (
   );
   assert.equal(entries.length, 4);
   assert.equal(entries[3]?.exitstatus, null);
-  assert.deepEqual(new Set(entries.map((e) => e.ours)), new Set([false]), 'another token is not us');
+  assert.deepEqual(new Set(entries.map((e) => e.ours)), new Set([false]), 'another token’s task is not ours');
   assert.deepEqual(lastPowerTask(entries, { alone: true }), {
     type: 'vzstop',
     user: 'a@pve!x',
@@ -266,7 +266,7 @@ test('the last power task: newest that has ended, with the token in its user', (
   });
 });
 
-test('environment variables are no raw lines: since 9 every restore keeps them', () => {
+test('environment variables are not raw lines, because every restore keeps them since 9', () => {
   const { values, raw } = configFromText(
     'hostname: web\nunprivileged: 1\nlxc.environment.runtime: FOO=bar baz\nlxc.environment.runtime: URL=http://x/?a=1:2\n',
   );

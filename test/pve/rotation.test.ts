@@ -1,4 +1,4 @@
-/** Tests dead endpoints: they are found once, remembered, not waited for again, and noticed when they live again. */
+/** Tests unresponsive endpoints: the client detects them once, does not wait for them again, and notices their recovery. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { Dispatcher } from 'undici';
@@ -51,7 +51,7 @@ function bench(t: TestContext, endpoints = ENDPOINTS): Bench {
   return { lab, clock, api, took };
 }
 
-test('a silent endpoint costs its deadline once; later looks wait a second, other calls not at all', async (t) => {
+test('an unresponsive endpoint costs its timeout once; later polls wait 1 s, and other calls not at all', async (t) => {
   const { lab, api, took } = bench(t);
   lab.cut('pve1');
   const look = (): Promise<unknown> => Promise.all(ENDPOINTS.map((endpoint) => api.endpointView(endpoint)));
@@ -60,7 +60,7 @@ test('a silent endpoint costs its deadline once; later looks wait a second, othe
   assert((await took(() => api.version())) < 100);
 });
 
-test('a dead endpoint that lives again is seen at once', async (t) => {
+test('a recovered endpoint is noticed at once', async (t) => {
   const { lab, clock, api, took } = bench(t);
   lab.cut('pve1');
   await took(() => api.endpointView(ENDPOINTS[0] ?? ''));
@@ -69,14 +69,14 @@ test('a dead endpoint that lives again is seen at once', async (t) => {
   assert.equal((await clock.run(api.endpointView(ENDPOINTS[0] ?? ''))).ok, true);
 });
 
-test('with one endpoint only there is nothing to gain from haste', async (t) => {
+test('a single endpoint always gets its full timeout', async (t) => {
   const { lab, api, took } = bench(t, ENDPOINTS.slice(0, 1));
   lab.cut('pve1');
   assert.equal(await took(() => api.endpointView(ENDPOINTS[0] ?? '')), 4000);
   assert.equal(await took(() => api.endpointView(ENDPOINTS[0] ?? '')), 4000);
 });
 
-test('a write that got no answer: what came of it is read through another endpoint, without a second wait', async (t) => {
+test('after a write times out, the next read uses another endpoint without a second wait', async (t) => {
   const { lab, api, took } = bench(t);
   lab.cut('pve1');
   const about = { vmid: 102, since: 0 };
@@ -84,7 +84,7 @@ test('a write that got no answer: what came of it is read through another endpoi
   assert((await took(() => api.tasks('pve2', about))) < 100);
 });
 
-test('a refused token is an answer, though it takes three seconds', async (t) => {
+test('a rejected token counts as a response, although it takes 3 s', async (t) => {
   const { lab, clock } = bench(t);
   const dispatcher = labDispatcher(lab, clock, () => 'pve1');
   const api = createPveClient({
@@ -100,7 +100,7 @@ test('a refused token is an answer, though it takes three seconds', async (t) =>
   assert.match(view.error ?? '', /^the API of cluster home refuses the token \(Authentication failed!\)/);
 });
 
-test('a node that hangs costs two deadlines, however many endpoints there are', async (t) => {
+test('a hung node costs two timeouts, however many endpoints there are', async (t) => {
   const { lab, api, took } = bench(t);
   api.useEndpoint(ENDPOINTS[1] ?? '');
   lab.kill('pve3');
@@ -118,7 +118,7 @@ test('a read goes to another endpoint if one has no address for the node', async
     ignorant.has(node) ? { status: 500, statusText, headers: {}, body: '' } : lab.handle(node, request);
   const api = clientOf(labDispatcher({ handle }, clock, nodeOf), clock, ENDPOINTS);
   assert.deepEqual(await clock.run(api.runningTasks('pve2', 'vzdump')), []);
-  // The error stays if no endpoint knows better, as after `pvecm delnode`.
+  // The error remains if no endpoint has an address, as after `pvecm delnode`.
   ignorant.add('pve3');
   lab.kill('pve2');
   await assert.rejects(clock.run(api.runningTasks('pve2', 'vzdump')), isUnknownNode);

@@ -52,9 +52,9 @@ function seen(
   return standbyFrom(at, config, configFacts(config), { status: 'stopped', tasks });
 }
 
-test('a standby is what its notes say, as long as they are at home', () => {
+test('a standby is read from its notes, but with the node where it actually is', () => {
   const { status, onboot, lock, cutOff, digest, readAt, startedSinceRestore, ...line } =
-    seen([task('vzrestore', 5_000)]) ?? assert.fail('it is a standby');
+    seen([task('vzrestore', 5_000)]) ?? assert.fail('not recognized as a standby');
   assert.deepEqual(line, LINE);
   assert.deepEqual(
     { status, onboot, lock, cutOff, digest, readAt, startedSinceRestore },
@@ -72,14 +72,14 @@ test('a standby is what its notes say, as long as they are at home', () => {
   assert.deepEqual([migrated?.node, migrated?.startedSinceRestore], ['pve3', null]);
 });
 
-test('whether it was ever started is known only as long as its node remembers the restore', () => {
+test('a start since the restore is known only while the node still lists the restore task', () => {
   const restored = task('vzrestore', 5_000);
   assert.equal(seen([restored, task('vzstart', 4_000)])?.startedSinceRestore, false);
   assert.equal(seen([restored, task('vzstart', 6_000)])?.startedSinceRestore, true);
   assert.equal(seen([])?.startedSinceRestore, null);
 });
 
-test('a start that was a test does not count, and any later one does', () => {
+test('a test start does not count as a start, but any later one does', () => {
   const [restored, first, tested, later] = [
     task('vzrestore', 5_000),
     task('vzstart', 6_000),
@@ -89,7 +89,7 @@ test('a start that was a test does not count, and any later one does', () => {
   const line = withTestStart(formatStandby(LINE), LINE, tested.upid);
   const started = (...tasks: TaskListEntry[]) => seen(tasks, { line })?.startedSinceRestore;
   assert.equal(started(restored, first, tested), false);
-  assert.equal(started(tested), false, 'its node remembers the test, and no longer the restore');
+  assert.equal(started(tested), false, 'the node lists the test start, but no longer the restore');
   assert.equal(started(restored, first, tested, later), true);
   assert.equal(started(restored, later), true);
 });

@@ -6,7 +6,7 @@ import { isStoppedForBackup } from '../../lib/pve/qemu.ts';
 const MINUTE = 60_000;
 const NOW = 1_800_000_000_000;
 
-/** A task that began this many minutes ago; `minutes`: how long it took, null: it runs. */
+/** A task that started `ago` minutes ago. `minutes` is its duration, or null if it is still running. */
 function task(
   type: string,
   ago: number,
@@ -36,35 +36,35 @@ const rows: readonly (readonly [string, boolean, TaskListEntry[], TaskListEntry,
   ['its backup was killed', true, [task('qmshutdown', 9)], task('vzdump', 10, 2), [began(201), STOPS]],
   ['its backup still runs', true, [task('qmshutdown', 9)], task('vzdump', 10, null), [began(201), STOPS]],
   [
-    'the job saves several guests',
+    'the job backs up several guests',
     true,
     [task('qmshutdown', 9)],
     task('vzdump', 300, 295, job),
     [began(101), 'INFO: Finished Backup of VM 101 (00:10:00)', began(201), STOPS],
   ],
   [
-    'that job has stopped another machine, and this one was off',
+    'the job stopped another VM, and this one was already off',
     false,
     [task('qmshutdown', 9)],
     task('vzdump', 10, null, job),
     [began(201), 'INFO: status = stopped', began(202), STOPS],
   ],
   [
-    'a person has started and stopped it before its turn',
+    'an operator started and stopped it before its turn',
     true,
     [task('qmshutdown', 5), task('qmstart', 7), task('qmstop', 8)],
     task('vzdump', 10, null, job),
     [began(201), STOPS],
   ],
   [
-    'a person shuts it down after its turn, while the job still runs',
+    'an operator shuts it down after its turn, while the job still runs',
     false,
     [task('qmshutdown', 5), task('qmshutdown', 9)],
     task('vzdump', 10, null, job),
     [began(201), STOPS, began(202)],
   ],
   [
-    'a person shuts it down after the backup',
+    'an operator shuts it down after the backup',
     false,
     [task('qmshutdown', 5), task('qmshutdown', 9)],
     task('vzdump', 10, 3),
@@ -80,7 +80,7 @@ const rows: readonly (readonly [string, boolean, TaskListEntry[], TaskListEntry,
   ['it was never shut down', false, [task('qmstop', 9)], task('vzdump', 10, null), [began(201), STOPS]],
 ];
 for (const [what, expected, own, dump, log] of rows)
-  test(`${expected ? 'for its backup' : 'by a person'}: ${what}`, async () => {
+  test(`a VM counts as stopped ${expected ? 'for its backup' : 'manually'} if ${what}`, async () => {
     const [newest] = own;
     assert.ok(newest !== undefined);
     const { type, user, startedAt, endedAt } = newest;

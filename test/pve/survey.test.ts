@@ -13,7 +13,7 @@ async function answering(t: TestContext, data: unknown): Promise<Survey> {
   return api.survey;
 }
 
-test('addresses: all of the list, or the one of older versions; not loopback, not link-local', async (t) => {
+test('reads addresses in the current and the older format, except loopback and link-local ones', async (t) => {
   const address = (ip: string) => ({ 'ip-address': ip, 'ip-address-type': 'inet', prefix: '24' });
   const lo = {
     name: 'lo',
@@ -39,7 +39,7 @@ test('addresses: all of the list, or the one of older versions; not loopback, no
   assert.deepEqual(await (await answering(t, null)).addresses('pve1', CT), []);
 });
 
-test('a virtual machine has the addresses of its own network cards, not those of what runs in it', async (t) => {
+test('a VM’s addresses are those of its own network cards, not of interfaces inside the guest', async (t) => {
   const one = (name: string, mac: string, ...ips: string[]) => ({
     name,
     'hardware-address': mac,
@@ -68,7 +68,7 @@ test('a stand-alone node has no cluster name; a node without a certificate is no
   assert.deepEqual([...(await nodes.certificates())], [['pve1', 'AB:CD']]);
 });
 
-test('networks of a config: static addresses, gateways, DHCP', async (t) => {
+test('reads static addresses, gateways and DHCP from a config', async (t) => {
   const survey = await answering(t, {
     hostname: 'dns',
     net0: 'name=eth0,bridge=vmbr0,gw=10.0.0.1,hwaddr=BC:24:11:00:00:01,ip=10.0.0.5/24,ip6=auto',

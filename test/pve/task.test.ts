@@ -6,7 +6,7 @@ import { failureLine } from '../../lib/pve/replies/task-log.ts';
 import { createdArchive, waitForTask } from '../../lib/pve/task.ts';
 import { jumpingClock, UPID } from './harness.ts';
 
-/** A task that runs for `runs` questions and then ends like this; `log` is complete from the first question on. */
+/** A task that runs for `runs` polls and then ends with this status and log. */
 function fakeApi(
   runs: number,
   exitstatus: string,
@@ -21,7 +21,7 @@ function fakeApi(
       const running = polls <= runs;
       return Promise.resolve({ upid, node: 'pve1', running, exitstatus: running ? null : exitstatus });
     },
-    // The log has one more line for each question.
+    // The log has one more line for each poll.
     taskLog: (_upid, options) =>
       Promise.resolve(log.slice(options?.start ?? 0, polls > runs ? undefined : polls)),
   };
@@ -38,7 +38,7 @@ async function failure(promise: Promise<unknown>): Promise<PveError> {
   return error;
 }
 
-test('the end is noticed late by little of its length, at most 5 s; log lines come once and in order', async () => {
+test('the poll interval grows with the task’s duration up to 5 s, and log lines arrive once and in order', async () => {
   const clock = jumpingClock();
   const { api } = fakeApi(250, 'OK', ['a', 'b', 'c', 'TASK OK']);
   const lines: string[] = [];
@@ -58,7 +58,7 @@ test('the end is noticed late by little of its length, at most 5 s; log lines co
   }
 });
 
-test('warnings are a success', async () => {
+test('a task with warnings counts as successful', async () => {
   const { api } = fakeApi(0, 'WARNINGS: 2');
   assert.equal(
     (await waitForTask(api, UPID, { clock: jumpingClock(), limitMs: 1000 })).exitstatus,
@@ -66,7 +66,7 @@ test('warnings are a success', async () => {
   );
 });
 
-test('job errors: the ERROR line says why', async () => {
+test('the ERROR line gives the reason for "job errors"', async () => {
   const { api } = fakeApi(1, 'job errors', [
     "ERROR: Backup of VM 999 failed - unable to find VM '999'",
     'INFO: Failed at 2026',
@@ -81,7 +81,7 @@ test('job errors: the ERROR line says why', async () => {
   assert.equal(error.outcome, 'refused');
 });
 
-test('a privilege that only the task found missing: what is lacking, and the command', async () => {
+test('a missing privilege that only the task detects is reported with the command that grants it', async () => {
   const line =
     'unable to restore CT 401 - 403 Permission check failed (/sdn/zones/localnetwork/vmbr0, SDN.Use)';
   const { api } = fakeApi(0, line, [`TASK ERROR: ${line}`]);
@@ -101,7 +101,7 @@ test('a task that failed without a log names its exit status', async () => {
   );
 });
 
-test('a worker that died leaves the outcome open', async () => {
+test('a task whose worker died has an unknown outcome', async () => {
   const { api } = fakeApi(0, 'unexpected status', [
     "ERROR: can't acquire lock '/var/run/vzdump.lock' (wait = 0)",
   ]);
@@ -114,7 +114,7 @@ test('a worker that died leaves the outcome open', async () => {
   assert.match(killed.message, /its worker died or was killed — INFO: creating archive$/);
 });
 
-test('a node that is silent for a while has not lost its task', async () => {
+test('the wait continues if the node briefly does not respond', async () => {
   const { api } = fakeApi(20, 'OK', [], (poll) => (poll > 3 && poll < 12 ? silence() : null));
   assert.equal(
     (await waitForTask(api, UPID, { clock: jumpingClock(), limitMs: 3_600_000 })).exitstatus,
@@ -122,7 +122,7 @@ test('a node that is silent for a while has not lost its task', async () => {
   );
 });
 
-test('a node that stays silent: given up after a minute, outcome unknown', async () => {
+test('the wait ends with an unknown outcome if the node does not respond for a minute', async () => {
   const clock = jumpingClock();
   const start = clock.now();
   const { api } = fakeApi(20, 'OK', [], (poll) => (poll > 3 ? silence() : null));
@@ -132,7 +132,7 @@ test('a node that stays silent: given up after a minute, outcome unknown', async
   assert(clock.now() - start < 70_000);
 });
 
-test('a task that the node does not know: at once, outcome unknown', async () => {
+test('the wait ends at once with an unknown outcome if the node does not know the task', async () => {
   const { api, polls } = fakeApi(
     5,
     'OK',
@@ -153,7 +153,7 @@ test('the limit ends the wait, not the task', async () => {
   assert.equal(clock.now() - start, 30_000);
 });
 
-test('an aborted wait says so', async () => {
+test('an aborted wait reports the reason', async () => {
   const controller = new AbortController();
   const wait = waitForTask(fakeApi(Infinity, '').api, UPID, {
     clock: jumpingClock(),
@@ -176,7 +176,7 @@ test('a failing log does not end the wait', async () => {
   assert.deepEqual(silent, ['no', 'no', 'no']);
 });
 
-test('the archive that a vzdump made', () => {
+test('finds the archive that a vzdump created', () => {
   assert.equal(
     createdArchive(
       [
@@ -208,12 +208,12 @@ test('the decisive line is the last ERROR', () => {
   assert.equal(failureLine(['TASK OK']), null);
 });
 
-/** Logs as people have posted them: the cause stands above the line that says that it failed. */
+/** Logs as users have posted them: the cause is above the line that reports the failure. */
 const failed = (code: number): string =>
   `command 'set -o pipefail && lxc-usernsexec -m u:0:100000:65536 -m g:0:100000:65536 -- tar cpf - --totals' failed: exit code ${code}`;
 const causes: readonly (readonly [string, RegExp, readonly string[]])[] = [
   [
-    'the share does not let it write',
+    'the share is not writable',
     /: the backup storage does not let .* \(tar: \/mnt\/pve\/nas\/dump\/x\.tmp: Cannot open: Permission denied\) — `tmpdir/,
     [
       'INFO: tar: /mnt/pve/nas/dump/x.tmp: Cannot open: Permission denied',
@@ -237,7 +237,7 @@ const causes: readonly (readonly [string, RegExp, readonly string[]])[] = [
     ],
   ],
   [
-    'ids that the node does not lend',
+    'ids that the node does not delegate',
     /does not let containers use the ids .*uid range \[1000-1001\).* — take the lines of \/etc\/subuid/,
     [
       'newuidmap failed to write mapping "newuidmap: uid range [1000-1001) -> [1000-1001) not allowed"',
@@ -245,7 +245,7 @@ const causes: readonly (readonly [string, RegExp, readonly string[]])[] = [
     ],
   ],
   [
-    'ids outside of its map',
+    'ids outside the container’s map',
     /files of uid 70000 and gid 70000.*Cannot change ownership/,
     [
       'tar: ./srv/media: Cannot change ownership to uid 70000, gid 70000: Invalid argument',
@@ -254,7 +254,7 @@ const causes: readonly (readonly [string, RegExp, readonly string[]])[] = [
     ],
   ],
   [
-    'a Perl trace after it',
+    'a Perl trace follows the error',
     /: Backup of VM 101 failed - could not create the snapshot: read timeout$/,
     [
       'ERROR: Backup of VM 101 failed - could not create the snapshot: read timeout',
@@ -264,7 +264,7 @@ const causes: readonly (readonly [string, RegExp, readonly string[]])[] = [
     ],
   ],
   [
-    'a start whose hook has said why',
+    'a start hook reports the cause',
     /: mount: \/dev\/pve\/vm-101-disk-0: can't read superblock$/,
     [
       "mount: /dev/pve/vm-101-disk-0: can't read superblock",
@@ -274,19 +274,19 @@ const causes: readonly (readonly [string, RegExp, readonly string[]])[] = [
     ],
   ],
   [
-    'nothing else says why',
+    'no other line gives a cause',
     /failed: exit code 2$/,
     ['INFO: creating archive', `TASK ERROR: unable to restore CT 101 - ${failed(2)}`],
   ],
 ];
 for (const [what, says, log] of causes)
-  test(`the line that says why is quoted: ${what}`, async () => {
+  test(`the error quotes the cause from the log: ${what}`, async () => {
     const { api } = fakeApi(0, 'job errors', log);
     const error = await failure(waitForTask(api, UPID, { clock: jumpingClock(), limitMs: 60_000 }));
     assert.match(error.message, says);
   });
 
-test('a task of a VM never calls it CT', async () => {
+test('the task of a VM never calls the guest CT', async () => {
   const nameOf = async (type: string, guest?: 'lxc' | 'qemu'): Promise<string | undefined> => {
     const upid = `UPID:pve1:00001234:00005678:65000000:${type}:201:root@pam:`;
     const wait = { clock: jumpingClock(), limitMs: 1000, guest };

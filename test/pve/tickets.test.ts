@@ -18,7 +18,7 @@ const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;
 const LOGIN = '/api2/json/access/ticket';
 
-/** A lab that notes its requests, and can be made to give other answers. */
+/** A lab that records its requests, and whose responses can be overridden. */
 class HeardLab extends Lab {
   readonly heard: { at: string; request: LabRequest }[] = [];
   instead: (node: string, request: LabRequest) => Promise<LabResponse> | LabResponse | null = () => null;
@@ -81,7 +81,7 @@ async function failed({ run }: Bench, promise: Promise<unknown>): Promise<Reques
   return error;
 }
 
-test('one login serves all endpoints; the cookie goes with everything, the CSRF token with writes only', async (t) => {
+test('one login serves all endpoints; every request has the cookie, and only writes have the CSRF token', async (t) => {
   const { api, lab, run } = bench(t);
   assert.equal(await run(api.version()), '8.4.21');
   for (const endpoint of api.endpoints) assert.equal((await run(api.endpointView(endpoint))).ok, true);
@@ -99,13 +99,13 @@ test('one login serves all endpoints; the cookie goes with everything, the CSRF 
   assert(lab.heard.every(({ request }) => request.headers['authorization'] === undefined));
 });
 
-test('many calls at once, one login', async (t) => {
+test('concurrent calls share one login', async (t) => {
   const { api, lab, run } = bench(t);
   await run(Promise.all(Array.from({ length: 20 }, () => api.version())));
   assert.deepEqual(lab.logins(), ['pve1 password']);
 });
 
-test('endpoints asked at once, the first of them dead: the ticket comes from another, and nobody waits long', async (t) => {
+test('concurrent calls get the ticket from another endpoint without a long wait if the first is down', async (t) => {
   const { api, lab, clock, run } = bench(t);
   lab.cut('pve1');
   const begun = clock.now();
@@ -123,7 +123,7 @@ test('endpoints asked at once, the first of them dead: the ticket comes from ano
   assert.equal(await run(api.version()), '8.4.21');
 });
 
-test('a ticket is renewed by itself before it ends, beside the work, and never with the password', async (t) => {
+test('a ticket is renewed in the background before it expires, without the password', async (t) => {
   const { api, lab, clock, run } = bench(t);
   for (let minute = 0; minute < 12 * 60; minute += 10) {
     await run(api.version());
@@ -136,7 +136,7 @@ test('a ticket is renewed by itself before it ends, beside the work, and never w
   assert.equal(lab.heard.length, lab.logins().length + 72);
 });
 
-test('a ticket that has ended over a long pause: the password again', async (t) => {
+test('the client logs in with the password again after a ticket has expired', async (t) => {
   const { api, lab, clock, run } = bench(t);
   await run(api.version());
   await clock.advance(3 * HOUR);
@@ -144,7 +144,7 @@ test('a ticket that has ended over a long pause: the password again', async (t) 
   assert.deepEqual(lab.logins(), ['pve1 password', 'pve1 password']);
 });
 
-test('a renewal that fails does no harm while the ticket holds', async (t) => {
+test('a failed renewal does no harm while the ticket is valid', async (t) => {
   const { api, lab, clock, run } = bench(t);
   await run(api.version());
   await clock.advance(100 * MINUTE);
@@ -173,7 +173,7 @@ test('a renewal that refuses the ticket falls back to the password', async (t) =
   assert.deepEqual(lab.logins(), ['pve1 password', 'pve1 ticket', 'pve1 password']);
 });
 
-/** Ends the ticket that is in use, for `times` requests. */
+/** Rejects the current ticket for `times` requests. */
 function refuseTickets(lab: HeardLab, times = 1): void {
   let left = times;
   lab.instead = (_node, { path }) => {
@@ -183,7 +183,7 @@ function refuseTickets(lab: HeardLab, times = 1): void {
   };
 }
 
-test('a ticket that is refused early: a read logs in anew and asks again, once', async (t) => {
+test('a read whose ticket is rejected logs in again and retries once', async (t) => {
   const { api, lab, run } = bench(t);
   await run(api.version());
   refuseTickets(lab);
@@ -192,7 +192,7 @@ test('a ticket that is refused early: a read logs in anew and asks again, once',
   assert.equal(lab.requests('/api2/json/version').length, 3);
 });
 
-test('a new ticket that is refused, too: said so, without another try', async (t) => {
+test('a new ticket that is also rejected is reported without another attempt', async (t) => {
   const stage = bench(t);
   const { api, lab, run } = stage;
   await run(api.version());
@@ -206,7 +206,7 @@ test('a new ticket that is refused, too: said so, without another try', async (t
   assert.equal(lab.logins().length, 2);
 });
 
-test('a write whose ticket is refused was not carried out and is not sent again; the next has a new ticket', async (t) => {
+test('a write whose ticket is rejected is not sent again, and the next write has a new ticket', async (t) => {
   const stage = bench(t);
   const { api, lab, run } = stage;
   await run(api.version());
@@ -218,7 +218,7 @@ test('a write whose ticket is refused was not carried out and is not sent again;
   assert.deepEqual(lab.logins(), ['pve1 password', 'pve1 password']);
 });
 
-test('a wrong password: one sentence, sent once, and no word about it from the other endpoints', async (t) => {
+test('a wrong password gives the same error for all endpoints, and is not retried at once', async (t) => {
   const stage = bench(t, { password: password('another') });
   const { api, lab, clock, run } = stage;
   const views = await run(Promise.all(api.endpoints.map((endpoint) => api.endpointView(endpoint))));
@@ -233,7 +233,7 @@ test('a wrong password: one sentence, sent once, and no word about it from the o
   assert(tries <= 3, `${tries} logins`);
   const error = await failed(stage, api.start('pve1', 101));
   assert.deepEqual([error.failure, error.outcome, error.login], ['auth', 'not-sent', true]);
-  // The node can't be asked, which says nothing about it.
+  // The node cannot be queried, so its state is unknown.
   await failed(stage, api.nodeAnswers('pve1'));
   assert.equal(lab.logins().length, tries);
   await clock.advance(2 * MINUTE);
@@ -241,7 +241,7 @@ test('a wrong password: one sentence, sent once, and no word about it from the o
   assert.equal(lab.logins().length, tries + 1);
 });
 
-test('a second factor: refused with what to do instead', async (t) => {
+test('a user with a second factor is refused with advice to use a token', async (t) => {
   const stage = bench(t, { secondFactor: true });
   const error = await failed(stage, stage.api.version());
   assert.equal(
@@ -252,7 +252,7 @@ test('a second factor: refused with what to do instead', async (t) => {
   assert.deepEqual(stage.lab.logins(), ['pve1 password']);
 });
 
-test('a login that gets no answer: the call was not sent, and another endpoint is asked', async (t) => {
+test('a login without a response counts as not sent, and a read tries another endpoint', async (t) => {
   const stage = bench(t);
   const { api, lab, run } = stage;
   lab.cut('pve1');
@@ -264,7 +264,7 @@ test('a login that gets no answer: the call was not sent, and another endpoint i
   assert.deepEqual([error.failure, error.outcome], ['timeout', 'not-sent']);
 });
 
-test('a node whose login service is down says nothing of other nodes', async (t) => {
+test('a failed login service on one node is no evidence about other nodes', async (t) => {
   const stage = bench(t);
   const { api, lab } = stage;
   lab.instead = (node, { path }) =>
@@ -276,7 +276,7 @@ test('a node whose login service is down says nothing of other nodes', async (t)
   assert.equal(await stage.run(api.version()), '8.4.21');
 });
 
-test('a stop by the user that we log in as may be a person’s: it is not taken for ours', async (t) => {
+test('a stop by the login user does not count as ours, because an operator may share that user', async (t) => {
   const { api, run, clock } = bench(t);
   await run(api.stop('pve1', 101));
   await clock.advance(MINUTE);
@@ -285,7 +285,7 @@ test('a stop by the user that we log in as may be a person’s: it is not taken 
   assert.equal(lastTask?.ours, undefined);
 });
 
-test('missing privileges: the pveum line is for the user', async (t) => {
+test('the pveum command for a missing privilege names the user', async (t) => {
   const stage = bench(t, { privileges: { '/': ['VM.Audit'] } });
   const error = await failed(stage, stage.api.start('pve1', 101));
   assert.match(

@@ -17,4 +17,4 @@ test('a UPID names node, type, id, user and start', () => {
 });
 
 for (const text of ['OK', '', 'UPID:pve1', 'UPID:../etc:0000022B:00043D51:6B034DAF:vzdump:101:root@pam:'])
-  test(`${JSON.stringify(text)} is no UPID`, () => assert.equal(parseUpid(text), null));
+  test(`${JSON.stringify(text)} is not a UPID`, () => assert.equal(parseUpid(text), null));
