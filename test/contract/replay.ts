@@ -136,7 +136,7 @@ export class Replay {
       answer = await this.#send(file, entry);
     }
     this.#learn(entry, answer);
-    const expected = this.#normal.real({
+    const expected = this.#normal.genuine({
       status: entry.status,
       statusText: entry.statusText,
       // Recordings have the body in two notations.
