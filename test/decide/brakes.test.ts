@@ -166,5 +166,5 @@ const safe: readonly (readonly [boolean, Operation['kind'], 'automatic' | 'by-ha
   [true, 'backup', 'by-hand', []],
 ];
 for (const [past, kind, mode, steps] of safe)
-  test(`a pause or maintenance ${past ? ’does not stop’ : ’stops’} ${kind} ${mode} at ${steps.at(-1) ?? ’its beginning’}`, () =>
+  test(`a pause or maintenance ${past ? 'does not stop' : 'stops'} ${kind} ${mode} at ${steps.at(-1) ?? 'its beginning'}`, () =>
     assert.equal(isPastSafeRollback(op(kind, mode, steps)), past));

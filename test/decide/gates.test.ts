@@ -125,7 +125,7 @@ const safety: readonly (readonly [string, string, RegExp, (w: World) => World])[
 ];
 for (const [what, gate, evidence, change] of safety)
   for (const request of [undefined, { mode: 'by-hand' } as const])
-    test(`blocked by ${gate}, ${request === undefined ? ’automatic’ : ’manual’}: ${what}`, () => {
+    test(`blocked by ${gate}, ${request === undefined ? 'automatic' : 'manual'}: ${what}`, () => {
       const decision = change(dueWorld()).decides('dns', request);
       assert.equal(decision.kind, 'blocked');
       assert.ok(failedGates(decision).includes(gate), failedGates(decision).join());

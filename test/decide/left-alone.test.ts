@@ -100,13 +100,21 @@ const untried = (w: World): unknown => (w.state.takesDown = {});
 const ALONE: readonly (readonly [string, (w: World) => unknown, RegExp | null])[] = [
   ['the failed node’s plug is rehearsed', () => undefined, null],
   ['there are three votes', (w) => [untried(w), delete w.view.leftAlone], null],
-  ['an operator has confirmed that the failed node is off', (w) => untried(w.reads('pve1', 'off', 'manual')), null],
+  [
+    'an operator has confirmed that the failed node is off',
+    (w) => untried(w.reads('pve1', 'off', 'manual')),
+    null,
+  ],
   [
     'an operator has confirmed the wrong node',
     (w) => untried(w.reads('pve2', 'off', 'manual')),
     /has never been seen/,
   ],
-  ['no operator has confirmed it', (w) => untried(w.reads('pve1', 'unknown', 'manual')), /has never been seen/],
+  [
+    'no operator has confirmed it',
+    (w) => untried(w.reads('pve1', 'unknown', 'manual')),
+    /has never been seen/,
+  ],
   ['the failed node’s plug was never rehearsed', untried, /has never been seen to take it down/],
   ['the failed node has no plug', (w) => delete w.fences['pve1'], /has no fence that could prove it off/],
   ['there is no canary', (w) => (w.observation.canaries = []), /no canary vouches/],
@@ -137,7 +145,7 @@ const ALONE: readonly (readonly [string, (w: World) => unknown, RegExp | null])[
   ],
 ];
 for (const [what, change, expected] of ALONE)
-  test(`the last of two nodes ${expected === null ? ’may continue alone’ : ’waits’}: ${what}`, () => {
+  test(`the last of two nodes ${expected === null ? 'may continue alone' : 'waits'}: ${what}`, () => {
     const said = alone(change);
     if (expected === null) assert.equal(said, null);
     else assert.match(said ?? 'nothing is in the way', expected);

@@ -113,7 +113,7 @@ const successors: readonly (readonly [string, Parameters<typeof moved>[1], boole
   ],
 ];
 for (const [what, change, goes] of successors)
-  test(`the copy that took over is ${what}: ${goes ? ’the older one has no unique data’ : ’the older one is kept’}`, () => {
+  test(`the copy that took over is ${what}: ${goes ? 'the older one has no unique data' : 'the older one is kept'}`, () => {
     const why = whyNotRedundant(moved(undefined, change));
     assert.equal(why, goes ? null : 'it may hold what was written after its last backup');
   });

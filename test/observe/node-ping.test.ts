@@ -39,6 +39,6 @@ for (const ip of [
   '192.0.2.11',
   '2001:db8::1',
 ])
-  test(`sends no ping to ${ip ?? ’a node without an address’}`, async () => {
+  test(`sends no ping to ${ip ?? 'a node without an address'}`, async () => {
     assert.deepEqual(await ping(ip), { answers: null, asked: [] });
   });

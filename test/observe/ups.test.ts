@@ -42,7 +42,7 @@ const SAID: readonly (readonly [string | null, boolean, boolean | undefined, Reg
   [null, false, undefined, /has hung up/],
 ];
 for (const [answer, ok, onBattery, reason] of SAID)
-  test(`parses the response ${(answer ?? ’nothing’).slice(0, 40).trim()}`, async (t) => {
+  test(`parses the response ${(answer ?? 'nothing').slice(0, 40).trim()}`, async (t) => {
     const { result, asked } = await ask(t, answer);
     assert.deepEqual([result.ok, result.answered, result.onBattery], [ok, true, onBattery]);
     assert.match(result.reason, reason);

@@ -159,7 +159,7 @@ test('rule 5, limited damage: concurrent runs share the hourly limit', async (t)
 });
 
 for (const confirmed of [true, false])
-  test(`rule 5, limited damage: where the proof unreachable would do, guests count as one ${confirmed ? ’once’ : ’only when’} their node is proven off`, async (t) => {
+  test(`rule 5, limited damage: where the proof unreachable would do, guests count as one ${confirmed ? 'once' : 'only when'} their node is proven off`, async (t) => {
     const bench = new ActBench(t, { failover: { proof: 'offline-accepted' } }, (w) => {
       w.fences['pve1'] = [{ driver: 'manual', validMs: 3_600_000 }];
       Object.assign(w.limits, { failoversPerHour: 1 });
