@@ -37,7 +37,7 @@ export function isStalePause(paused: Suspension | null, now: number): boolean {
   return paused !== null && paused.until === null && now - paused.since >= LONG_SUSPENSION_MS;
 }
 
-/** `paused by anna 5 min ago (14:00), for another 55 min, until 15:00 (new switch)`. */
+/** `paused by root 5 min ago (14:00), for another 55 min, until 15:00 (new switch)`. */
 export function pauseText(paused: Suspension, now: number): string {
   return `paused by ${paused.by} ${formatAgo(paused.since, now)}, ${suspensionEndText(paused, now)}`;
 }

@@ -172,8 +172,8 @@ function consequencesOf(view: ClusterView | null, name: string): string[] {
     `${name} is ${node.online ? 'online' : 'offline'} and runs ${listed(running, 12) || 'no guests'}`,
     ...(view.standalone || quorateWithout(view.nodes, name, undefined)
       ? []
-      : ['the other nodes lose quorum unless a QDevice votes']),
-    ...(node.online ? ['its protected guests will be failed over'] : []),
+      : ['the other nodes would lose quorum unless a QDevice votes']),
+    ...(node.online ? ['its protected guests would be failed over'] : []),
   ];
 }
 

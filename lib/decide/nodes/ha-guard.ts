@@ -1,7 +1,7 @@
 /**
  * The HA guard: an inert HA entry that prevents a failed node's guest from starting when the node recovers
- * (docs/proxmox.md, 9). This module names the guard, selects its form for the Proxmox VE version, and checks whether it
- * exists and is effective. Pure.
+ * (docs/proxmox.md, “Autostart block”). This module names the guard, selects its form for the Proxmox VE version,
+ * and checks whether it exists and is effective. Pure.
  */
 import { haSid, isHaSidOf } from '../../model/cluster/guest-kind.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';

@@ -9,7 +9,7 @@ import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.
 import { emptyGuestState, type GuestState, type State } from '../../model/state/state.ts';
 import type { Operation } from '../../model/operation.ts';
 import { stepsAt } from '../../model/phase.ts';
-import { formatAgo, formatDuration, formatSince, formatUntil } from '../../util/units.ts';
+import { formatAgo, formatDuration, formatSince, formatSpan } from '../../util/units.ts';
 import { operationLabel, stepLabel } from '../../model/step-names.ts';
 import { counted, failureCount } from '../../util/text.ts';
 import { copyKeyName } from '../formats/copy-key.ts';
@@ -117,7 +117,7 @@ function detailOf(guest: ProtectedGuest, op: Operation | undefined, input: Brake
     verdictText(record, now),
     ...(cooled === null || cooled <= now
       ? []
-      : [`cooldown: ${formatUntil(cooled, now)} left (ignored if its node is off)`]),
+      : [`cooldown: ${formatSpan(cooled - now)} left (ignored if its node is off)`]),
     ...(flaps < guest.failover.maxPerDay
       ? []
       : [

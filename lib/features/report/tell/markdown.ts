@@ -154,7 +154,7 @@ function guestRow(guest: ReportGuest, at: number): string[] {
 
 const FATES: Readonly<Record<PredictedOutcome['outcome'], string>> = {
   automatic: 'would recover',
-  'by-hand': 'would need approval',
+  'by-hand': 'would wait for you',
   nothing: 'no action',
   blocked: '**blocked**',
 };

@@ -72,7 +72,9 @@ function daysOf({ container, averages: { month }, days, history }: ReportGuest):
   const failed = history.filter((share) => share !== null && share < 1).length;
   return html`${bars(history, 0.99, `${container}: ${failed} of the last ${history.length} days with an outage`)}
     <details>
-      <summary><span class="hidden">${container}: </span>30 d ${percentText(month.availability)}</summary>
+      <summary>
+        <span class="hidden">${container}: </span>${percentText(month.availability)} in 30 days
+      </summary>
       <table class="days">
         <caption class="hidden">
           Daily statistics of ${container}
@@ -116,7 +118,7 @@ function backupOf({ backup: { kind, text }, drilled, standby }: ReportGuest, now
 
 const FATES: Readonly<Record<PredictedOutcome['outcome'], readonly [Severity, string]>> = {
   automatic: ['ok', 'would recover'],
-  'by-hand': ['warn', 'would need approval'],
+  'by-hand': ['warn', 'would wait for you'],
   nothing: ['mute', 'no action'],
   blocked: ['bad', 'would stay down'],
 };

@@ -1,6 +1,5 @@
 /** Summarizes the report for the top of every format. Pure. */
 import { formatDuration } from '../../../util/units.ts';
-import { guestNoun } from '../../../model/cluster/guest-kind.ts';
 import { counted, listed } from '../../../util/text.ts';
 import type { Report } from './model.ts';
 import type { Severity } from './components.ts';
@@ -22,13 +21,12 @@ const MAX_NAMED_NODES = 3;
 /** The headline: `all 12 guests healthy`, `pve1 offline, 10 of 12 guests healthy, 1 requires action`. */
 export function headline({ containers, nodes, lastRunAt, looked }: Report): string {
   const { length } = containers;
-  const word = guestNoun(containers);
   const healthy = containers.filter((c) => c.verdict === 'healthy').length;
   const waiting = containers.filter((c) => c.error !== null).length;
   if (length === 0) return 'the inventory is empty';
   if (lastRunAt === null && !looked) return 'no runs yet';
-  const all = length === 1 ? `1 of 1 ${word} healthy` : `all ${length} ${word}s healthy`;
-  const text = healthy === length ? all : `${healthy} of ${counted(length, word)} healthy`;
+  const all = length === 1 ? '1 of 1 guest healthy' : `all ${length} guests healthy`;
+  const text = healthy === length ? all : `${healthy} of ${counted(length, 'guest')} healthy`;
   const offline = nodes.filter(({ state }) => state === 'offline').map(({ node }) => node);
   const named = offline.length > MAX_NAMED_NODES ? counted(offline.length, 'node') : listed(offline);
   return [
@@ -72,7 +70,7 @@ export function tiles(report: Report): Tile[] {
               oldest === undefined ? 'none' : formatDuration(Math.max(at - (oldest.backup.at ?? at), 0)),
             note:
               without > 0
-                ? `${counted(without, guestNoun(containers))} without a usable backup`
+                ? `${counted(without, 'guest')} without a usable backup`
                 : (oldest?.container ?? null),
           },
           {

@@ -1,5 +1,5 @@
 /** Surveys a cluster that is not in an inventory yet: its nodes, storages, guests, and the guests' services. */
-import { haSid, storedKind, guestNoun } from '../../../model/cluster/guest-kind.ts';
+import { haSid, storedKind } from '../../../model/cluster/guest-kind.ts';
 import { storageOf } from '../../../model/cluster/volid.ts';
 import { guestIssues, UNKNOWN_PRIVILEGES } from '../../../decide/target/guest-issues.ts';
 import { isIP } from 'node:net';
@@ -59,7 +59,7 @@ export async function surveyCluster(names: ClusterNames, deps: SurveyDeps): Prom
   const included = read.filter((guest) => exclusionReason(guest) === null);
   const running = included.filter((guest) => guest.running);
   if (deps.ports !== null && running.length > 0)
-    deps.progress(`scanning well-known ports of ${counted(running.length, guestNoun(running))} …`);
+    deps.progress(`scanning well-known ports of ${counted(running.length, 'guest')} …`);
   const servers = (
     (await optional(() => api.survey.storageServers({ signal }), problems, signal)) ?? []
   ).filter((server) =>

@@ -1,5 +1,5 @@
 /** Checks each cluster as a whole: versions, clocks, nodes. For quorum see votes.ts. Pure. */
-import { guestLabel, guestNoun } from '../../../../model/cluster/guest-kind.ts';
+import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
 import { roleInView } from '../../../../model/copies/guest-role.ts';
 import { formatDuration } from '../../../../util/units.ts';
 import { lowestEpochOf } from '../../../../decide/copies/next-copy.ts';
@@ -215,7 +215,7 @@ function checkLimits({ name, containers }: ClusterContext, { inventory }: Doctor
           finding(
             'limits-low',
             { cluster: name, kind: 'node', name: node },
-            `${on.length} ${guestNoun(on.flatMap(({ at }) => at ?? []))}s on this node use proof: offline-accepted, but limits.failoversPerHour is ${failoversPerHour}, so the rest would wait for an hour`,
+            `${on.length} guests on this node use proof: offline-accepted, but limits.failoversPerHour is ${failoversPerHour}, so the rest would wait for an hour`,
             'raise limits.failoversPerHour, or spread the guests over more nodes',
           ),
         ],

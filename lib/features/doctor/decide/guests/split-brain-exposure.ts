@@ -10,7 +10,7 @@ import type { Copy } from '../../../../model/decision.ts';
 /** The time that a run needs to detect that an original is back, since older reads prove nothing. */
 const POLL_MS = 10_000;
 /**
- * A hard stop takes 1.9 s (docs/proxmox.md, “Quorum” of the lab's times), and slightly longer if an autostart block has
+ * A hard stop takes 1.9 s on a real node, and slightly longer if an autostart block has
  * to be removed first.
  */
 const STOP_MS = 5_000;

@@ -2,7 +2,6 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { counted as count } from '../../../../util/text.ts';
-import { guestNoun } from '../../../../model/cluster/guest-kind.ts';
 import type { InitResult } from './init.ts';
 import { toJson } from '../../../../tell/formats/json.ts';
 
@@ -13,7 +12,7 @@ export function initSummary(result: InitResult, file: string, where: string, nex
   const off = draft.containers.filter(({ mode }) => mode === 'off').length;
   const hasSchema = existsSync(join(dirname(result.file), 'schema.json'));
   return [
-    `wrote ${file}: ${count(draft.nodes.length, 'node')}, ${count(draft.containers.length, guestNoun(draft.containers))}${off === 0 ? '' : ` (${off} off)`}, ${draft.leftOut.length} left out`,
+    `wrote ${file}: ${count(draft.nodes.length, 'node')}, ${count(draft.containers.length, 'guest')}${off === 0 ? '' : ` (${off} off)`}, ${draft.leftOut.length} left out`,
     ...(tokenFile === null ? [] : [`wrote the API token to ${tokenFile} (mode 600)`]),
     ...(draft.token.startsWith('env:')
       ? [

@@ -1,5 +1,5 @@
 /** Chooses the storages of a new inventory by what the guests use today. Free space only breaks ties. Pure. */
-import { diskContent, guestNoun } from '../../../../model/cluster/guest-kind.ts';
+import { diskContent } from '../../../../model/cluster/guest-kind.ts';
 import type { StorageView } from '../../../../model/cluster/storage.ts';
 import { exclusionReason } from './build.ts';
 import type { NodeStorages, StorageChoice, SurveyedCluster, SurveyedGuest } from './draft.ts';
@@ -78,7 +78,7 @@ export function chooseStorage(
 ): StorageChoice {
   const candidates = storageCandidates(surveyed, content);
   const chosen = wanted === undefined ? candidates[0] : candidates.find((each) => each.storage === wanted);
-  const purpose = content === 'backup' ? 'backups' : `${guestNoun(surveyed.guests)} disks`;
+  const purpose = content === 'backup' ? 'backups' : 'guest disks';
   if (chosen === undefined)
     return wanted === undefined
       ? {

@@ -1,6 +1,5 @@
 /** Renders a draft as an inventory file, with the comments that a new user needs. Pure and deterministic. */
 import { Document, isMap, isNode, isScalar, isSeq } from 'yaml';
-import { guestNoun } from '../../../../model/cluster/guest-kind.ts';
 import { plainText } from '../../../../util/text.ts';
 import type { Draft, DraftGuest, NodeStorages, ProposedCheck } from './draft.ts';
 
@@ -31,7 +30,7 @@ export function additionalFileText(draft: Draft): string {
     '# yaml-language-server: $schema=./schema.json',
     '#',
     ...commentLines([
-      `${guestNoun(draft.containers) === 'guest' ? 'Guests' : 'Containers'} of ${plainText(draft.cluster)}, added by \`proxwarden init\` on ${draft.date}. The API settings and the defaults`,
+      `Guests of ${plainText(draft.cluster)}, added by \`proxwarden init\` on ${draft.date}. The API settings and the defaults`,
       "are in the cluster's first file. You can move these entries to that file.",
     ]),
   ];
@@ -134,7 +133,7 @@ function nodes(draft: Draft): string {
   });
 }
 
-function defaults({ backupStorage, restoreStorage, containers }: Draft): string {
+function defaults({ backupStorage, restoreStorage }: Draft): string {
   const value = {
     defaults: {
       interval: '10s',
@@ -151,7 +150,7 @@ function defaults({ backupStorage, restoreStorage, containers }: Draft): string 
   };
   const reviewOr = (purpose: string, review: string | null): string =>
     review === null ? purpose : `REVIEW: ${review}`;
-  const about = `Defaults for every ${guestNoun(containers)} below. Each entry can override them.`;
+  const about = 'Defaults for every guest below. Each entry can override them.';
   return section([about], value, (at) => {
     at.inline(['defaults', 'interval'], 'time between polls');
     at.inline(
@@ -193,7 +192,7 @@ function guests(draft: Draft): string {
     draft.containers.length === 0
       ? ['REVIEW: the token cannot see any guest to protect; check that it has VM.Audit on /vms.']
       : [
-          `One entry per ${guestNoun(draft.containers)}. All of its checks must pass (with \`require: any\`, at least one). Check its own address,`,
+          `One entry per guest. All of its checks must pass (with \`require: any\`, at least one). Check its own address,`,
           'never a reverse proxy. `nodes` lists the target nodes in order of preference, with the home node last.',
         ];
   return section(about, { containers: value }, (at) => {
