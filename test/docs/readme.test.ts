@@ -11,14 +11,18 @@ import { systemRuntime } from '../../lib/cli/system-runtime.ts';
 import { COMMANDS } from '../../scripts/commands.ts';
 import { commandLines } from './command-lines.ts';
 
-const DOCUMENTS = [
+/** The pages that the packages contain. */
+const MANUAL = [
   'README.md',
-  ...['inventory', 'lib', 'scripts', 'state', 'test'].map((folder) => `${folder}/README.md`),
   ...['.github', 'docs'].flatMap((directory) =>
     readdirSync(directory)
       .filter((file) => file.endsWith('.md'))
       .map((file) => `${directory}/${file}`),
   ),
+];
+const DOCUMENTS = [
+  ...MANUAL,
+  ...['inventory', 'lib', 'scripts', 'state', 'test'].map((directory) => `${directory}/README.md`),
 ];
 
 async function helpOf(command: string): Promise<string> {
@@ -37,7 +41,7 @@ async function helpOf(command: string): Promise<string> {
 for (const document of DOCUMENTS) {
   test(`${document}: every command line names a command and flags that exist`, async () => {
     const lines = commandLines(readFileSync(document, 'utf8'));
-    if (document === 'scripts/README.md') assert.ok(lines.length > 10, 'it shows command lines');
+    if (document === 'docs/lab.md') assert.ok(lines.length > 10, 'it shows command lines');
     for (const line of lines) {
       const words = line.split(/\s+/);
       const command = words.find((w) => !w.startsWith('-')) ?? '';
@@ -50,8 +54,8 @@ for (const document of DOCUMENTS) {
   });
 }
 
-test('the inventory of the set-up page is valid, and begins by observing', () => {
-  const yaml = /```yaml\n([\s\S]*?)```/.exec(readFileSync('.github/SETUP.md', 'utf8'))?.[1];
+test('the inventory of the setup page is valid, and has automatic failover off', () => {
+  const yaml = /```yaml\n([\s\S]*?)```/.exec(readFileSync('docs/setup.md', 'utf8'))?.[1];
   assert.ok(yaml !== undefined);
   const dir = mkdtempSync(join(tmpdir(), 'proxwarden-readme-'));
   try {
@@ -65,8 +69,8 @@ test('the inventory of the set-up page is valid, and begins by observing', () =>
   }
 });
 
-test('the commands are told with the exit codes that the program has', () => {
-  const text = readFileSync('scripts/README.md', 'utf8');
+test('the command reference lists every exit code', () => {
+  const text = readFileSync('docs/commands.md', 'utf8');
   for (const code of [0, 1, 2, 3, 4, 5, 75]) assert.match(text, new RegExp(`^\\| ${code} \\|`, 'm'));
 });
 
@@ -78,7 +82,7 @@ function anchorOf(heading: string): string {
     .replaceAll(' ', '-');
 }
 
-test('every link of a page leads to a file and a heading that are there, and the package takes the file along', () => {
+test('every link leads to an existing file and heading, and the package contains that file', () => {
   const packed = z
     .object({ files: z.array(z.string()) })
     .parse(JSON.parse(readFileSync('package.json', 'utf8')));
@@ -87,12 +91,12 @@ test('every link of a page leads to a file and a heading that are there, and the
     packed.files.some((candidate) => file === candidate || file.startsWith(`${candidate}/`));
   const broken: string[] = [];
   for (const document of DOCUMENTS) {
-    if (!isPacked(document)) broken.push(`${document} is not in the package`);
+    if (MANUAL.includes(document) && !isPacked(document)) broken.push(`${document} is not in the package`);
     for (const [, link = ''] of readFileSync(document, 'utf8').matchAll(/\]\(([^)\s]+)\)/g)) {
       if (/^https?:/.test(link)) continue;
       const [path = '', anchor] = link.split('#');
       const file = path === '' ? document : join(dirname(document), path);
-      if (!existsSync(file)) broken.push(`${document}: ${link} is not there`);
+      if (!existsSync(file)) broken.push(`${document}: ${link} does not exist`);
       else if (!isPacked(file)) broken.push(`${document}: ${link} is not in the package`);
       else if (
         anchor !== undefined &&
@@ -104,4 +108,31 @@ test('every link of a page leads to a file and a heading that are there, and the
     }
   }
   assert.deepEqual(broken, []);
+});
+
+test('the README links to every page, and the command reference names every command', () => {
+  const readme = readFileSync('README.md', 'utf8');
+  assert.deepEqual(
+    MANUAL.filter((page) => page.startsWith('docs/') && !readme.includes(`](${page}`)),
+    [],
+  );
+  const reference = readFileSync('docs/commands.md', 'utf8');
+  assert.deepEqual(
+    Object.keys(COMMANDS).filter((command) => !new RegExp(`\`${command}[ \`]`).test(reference)),
+    [],
+  );
+});
+
+test('every page that the source names exists', () => {
+  const sources = ['lib', 'scripts'].flatMap((directory) =>
+    readdirSync(directory, { recursive: true, encoding: 'utf8' })
+      .filter((file) => file.endsWith('.ts'))
+      .map((file) => readFileSync(join(directory, file), 'utf8')),
+  );
+  const named = new Set(sources.flatMap((source) => source.match(/\bdocs\/[\w-]+\.md/g) ?? []));
+  assert.ok(named.has('docs/two-nodes.md'));
+  assert.deepEqual(
+    [...named].filter((page) => !existsSync(page)),
+    [],
+  );
 });

@@ -3,12 +3,16 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
 import * as z from 'zod';
+import { wrapLines } from '../../lib/tell/formats/wrap.ts';
 import { plain } from '../scenarios/harness/programs.ts';
 import { Stage } from '../scenarios/harness/stage.ts';
 import { carryOut } from '../scenarios/harness/steps.ts';
 import { WorldFile } from '../scenarios/harness/world.ts';
 
 const SHOW = /<!-- show\n([\s\S]*?)-->\n(?:\n?```console\n[\s\S]*?\n```\n)?/g;
+const ONLY = /^only \/(.*?)\/(?: until \/(.*)\/)?$/;
+const LOG_TIME = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d (?=\w+:)/;
+const COLUMNS = 80;
 const FOLDER = join('test', 'docs', 'runbook');
 
 /** A command and its output, as a reader sees them. */
@@ -17,9 +21,14 @@ interface Shown {
   readonly lines: string[];
 }
 
-/** A lab as the document's inventory describes it. */
-export function openStage(): { readonly stage: Stage; readonly shown: Shown[] } {
-  const read = (name: string): string => readFileSync(join(FOLDER, name), 'utf8');
+interface OpenStage {
+  readonly stage: Stage;
+  readonly shown: Shown[];
+}
+
+/** A lab with the world and the inventory of this directory. */
+export function openStage(directory = FOLDER): OpenStage {
+  const read = (name: string): string => readFileSync(join(directory, name), 'utf8');
   const stage = new Stage(WorldFile.parse(parse(read('world.yaml'))), { inventory: read('inventory.yaml') });
   const shown: Shown[] = [];
   stage.program = (start) => {
@@ -38,49 +47,69 @@ export function openStage(): { readonly stage: Stage; readonly shown: Shown[] } 
         say(text);
         start.io.err(text);
       },
-      columns: 300,
+      columns: COLUMNS,
     };
-    return plain({ ...start, io });
+    const runtime = { ...start.runtime, env: { ...start.runtime.env, SUDO_USER: 'root' } };
+    return plain({ ...start, io, runtime });
   };
   return { stage, shown };
 }
 
-/** Returns the document with the commands' real output; each `##` has a lab of its own. Rejects when a step goes wrong. */
+/** The lines that match and come before `until`, with `…` for each gap. Fails if none matches, or `until` never does. */
+function trimmed(lines: readonly string[], only: RegExp, until: RegExp | null): string[] {
+  const end = until === null ? lines.length : lines.findIndex((line) => until.test(line));
+  const kept = lines.map((line, index) => (index < end && only.test(line) ? line : '…'));
+  if (kept.every((line) => line === '…')) throw new Error(`${only} selects nothing of:\n${lines.join('\n')}`);
+  return kept.filter((line, index) => line !== '…' || kept[index - 1] !== '…');
+}
+
+/** Executes the steps of one comment, and returns its `run` steps as a terminal shows them. */
+async function transcriptOf(steps: readonly string[], { stage, shown }: OpenStage): Promise<Shown[]> {
+  const transcript: Shown[] = [];
+  for (const step of steps) {
+    const [, only, until] = ONLY.exec(step) ?? [];
+    if (only !== undefined) {
+      const { command, lines } = transcript.pop() ?? { command: '', lines: [] };
+      const end = until === undefined ? null : new RegExp(until);
+      transcript.push({ command, lines: trimmed(lines, new RegExp(only), end) });
+      continue;
+    }
+    shown.length = 0;
+    await carryOut(stage, step).catch((error: unknown) => {
+      const log = stage.finish().split('\n').slice(-60).join('\n');
+      throw new Error(`step "${step}" failed:\n${log}`, { cause: error });
+    });
+    await stage.run(stage.settled());
+    stage.check();
+    if (!step.startsWith('run ')) continue;
+    if (stage.exit === 2) throw new Error(`"${step}" is invalid: ${shown[0]?.lines.join(' ') ?? ''}`);
+    for (const { command, lines } of shown)
+      transcript.push({ command, lines: lines.map((line) => line.replace(LOG_TIME, '').trimEnd()) });
+  }
+  return transcript;
+}
+
+/** Returns the document with the commands' real output. Each `##` section has its own lab. Rejects if a step fails. */
 export async function executed(text: string): Promise<{ readonly text: string; readonly commands: number }> {
-  const parts = text.split(/(?=^## )/m);
-  const done: string[] = [];
+  let result = '';
   let commands = 0;
-  for (const part of parts) {
-    const { stage, shown } = openStage();
+  for (const section of text.split(/(?=^## )/m)) {
+    const lab = openStage();
     try {
-      let result = '';
       let last = 0;
-      for (const match of part.matchAll(SHOW)) {
-        const steps = z.array(z.string()).parse(parse(match[1] ?? ''));
-        const visible: string[] = [];
-        for (const step of steps) {
-          shown.length = 0;
-          await carryOut(stage, step).catch((error: unknown) => {
-            const log = stage.finish().split('\n').slice(-60).join('\n');
-            throw new Error(`at "${step}" of ${part.split('\n')[0] ?? ''}:\n${log}`, { cause: error });
-          });
-          await stage.run(stage.settled());
-          stage.check();
-          if (!step.startsWith('run ')) continue;
-          if (stage.exit === 2)
-            throw new Error(`"${step}" is not understood: ${shown[0]?.lines.join(' ') ?? ''}`);
-          for (const { command, lines } of shown) {
-            commands += 1;
-            visible.push(`$ proxwarden ${command}`, ...lines.map((line) => line.trimEnd()), '');
-          }
-        }
-        result += `${part.slice(last, match.index)}<!-- show\n${match[1] ?? ''}-->\n\n\`\`\`console\n${visible.join('\n').trimEnd()}\n\`\`\`\n`;
-        last = match.index + match[0].length;
+      for (const { 0: whole, 1: steps = '', index } of section.matchAll(SHOW)) {
+        const transcript = await transcriptOf(z.array(z.string()).parse(parse(steps)), lab);
+        const blocks = transcript.map(
+          ({ command, lines }) => `$ proxwarden ${command}\n${wrapLines(lines.join('\n'), COLUMNS, true)}`,
+        );
+        result += `${section.slice(last, index)}<!-- show\n${steps}-->\n\n\`\`\`console\n${blocks.join('\n\n')}\n\`\`\`\n`;
+        last = index + whole.length;
+        commands += transcript.length;
       }
-      done.push(result + part.slice(last));
+      result += section.slice(last);
     } finally {
-      stage.close();
+      lab.stage.close();
     }
   }
-  return { text: done.join(''), commands };
+  return { text: result, commands };
 }

@@ -1,6 +1,6 @@
 /**
- * The table of what happens on the usual hardware is made by doctor itself on a lab of that hardware.
- * `UPDATE_README=1 npm test -- doctor/readme` writes it anew.
+ * Generates the table of common setups from the predictions of doctor, on a lab of each setup.
+ * `UPDATE_README=1 npm test -- doctor/readme` rewrites it.
  */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -14,7 +14,7 @@ const FILE = 'docs/requirements.md';
 const BEGIN = '<!-- made by test/doctor/readme-table.test.ts -->';
 const END = '<!-- end -->';
 
-/** Usual hardware, by the name of its line. */
+/** Common setups, by the name of their row. */
 const SETUPS: readonly (readonly [string, (patient: Patient) => void])[] = [
   ['three nodes, smart plugs', (p) => nodes(p, [1, 2, 3])],
   [
@@ -54,7 +54,7 @@ const SETUPS: readonly (readonly [string, (patient: Patient) => void])[] = [
   ['two stand-alone nodes and a NAS, `returnRisk: accepted`', (p) => alone(p, 'returnRisk: accepted')],
 ];
 
-/** Each of the two nodes may take the guests of the other, and a person's word is accepted for both. */
+/** Each of the two nodes may take the guests of the other, and both accept a confirmation. */
 function alone(patient: Patient, failover: string): void {
   const [first, second] = [1, 2].map((n) => {
     const world = healthyWorld([n], null);
@@ -87,7 +87,7 @@ async function row(name: string, plant: (patient: Patient) => void): Promise<str
   const cell = (event: FailureScenario): string => {
     const ours = diagnosis.consequences.filter((consequence) => consequence.container === 'ct1');
     const [outcome] = predictionRows(
-      // The prediction for a node that is cut off depends on what happens when it dies.
+      // The prediction for a disconnected node depends on the one for its failure.
       ours.filter(
         (consequence) =>
           consequence.event === event || (event === 'node-cut-off' && consequence.event === 'node-dies'),
@@ -102,7 +102,7 @@ async function row(name: string, plant: (patient: Patient) => void): Promise<str
   return `| ${name} | ${cell('node-dies')} | ${cell('service-dies')} | ${cell('node-cut-off')} |`;
 }
 
-test('the set-up page says of the usual hardware what doctor says of it', async () => {
+test('the requirements page shows the predictions of doctor for common setups', async () => {
   const rows: string[] = [];
   for (const [name, plant] of SETUPS) rows.push(await row(name, plant));
   const table = [
@@ -118,9 +118,9 @@ test('the set-up page says of the usual hardware what doctor says of it', async 
   else assert.equal(readme, wanted, 'run it with UPDATE_README=1');
 });
 
-test('between stand-alone nodes an original that would start again beside its copy is a failure, with its cure', async () => {
+test('doctor fails, with a fix, if a stand-alone node would start an original beside its copy', async () => {
   const { diagnosis } = await visit((p) => alone(p, 'cooldown: 1h'));
   const [found] = diagnosis.findings.filter(({ id }) => id === 'onboot-unguarded');
   assert.equal(found?.level, 'fail');
-  assert.match(found.fix ?? '', /^failover\.autostart: proxwarden /);
+  assert.match(found.fix ?? '', /`proxwarden init --pair manual` \(sets failover\.autostart: proxwarden/);
 });
