@@ -7,7 +7,7 @@ import { openStage } from './runbook.ts';
 
 const FILE = 'docs/status-page.png';
 const STEPS = ['cron 600', 'kill pve2', 'cron 20', 'revive pve2', 'cron 100', 'run report --format html'];
-const VIEWPORT = { width: 1200, height: 720, deviceScaleFactor: 1, mobile: false };
+const VIEWPORT = { width: 1200, height: 696, deviceScaleFactor: 1, mobile: false };
 
 /** The page, and the lab's time at which it was written. */
 async function statusPage(): Promise<{ readonly html: string; readonly at: number }> {

@@ -66,9 +66,9 @@ tbody th { font-weight: 600; overflow-wrap: break-word; }
 @media (min-width: 54.01rem) {
   table.containers { table-layout: fixed; }
   table.containers .badge { white-space: normal; }
-  table.containers th:nth-child(1) { width: 13.5%; } table.containers th:nth-child(2) { width: 20%; }
+  table.containers th:nth-child(1) { width: 14.5%; } table.containers th:nth-child(2) { width: 20%; }
   table.containers th:nth-child(3), table.containers th:nth-child(5) { width: 14%; }
-  table.containers th:nth-child(4) { width: 10%; } table.containers th:nth-child(6) { width: 12.5%; }
+  table.containers th:nth-child(4) { width: 9%; } table.containers th:nth-child(6) { width: 12.5%; }
   table.outages td:nth-child(2), table.outages td:nth-child(3), table.nodes td:nth-child(4) { white-space: nowrap; }
 }
 td .sub, th .sub { display: block; font-weight: 400; color: var(--soft); font-size: .875rem; }
