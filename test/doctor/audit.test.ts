@@ -26,17 +26,19 @@ test('lists guests that stay down first, with the cause and the fix', async () =
   assert.ok(text.split('\n').every((line) => line.length <= 80));
   assert.equal(
     text,
-    `pve1 dies: of 4 containers 2 stay down, 2 come back by themselves
-  ct5 and ct6 stay down: no node can take it: home/pve2: it has 256 MiB of
-    memory free (beside 2 GiB promised to others), and 1 GiB are needed
-    → free memory on pve2, or name another node under nodes
-  CONTAINER  BACK ON  BACK IN     DATA LOST  AT WORST
-  ct4        pve2     7 min 30 s  4 h        ?
-  ct1        pve2     5 min 30 s  4 h        ?
+    `If pve1 fails: of 4 guests, 2 would stay down, 2 would recover automatically
+  ct5 and ct6 would stay down: no target node is available (home/pve2: the node
+    has 256 MiB of free memory (after 2 GiB reserved for other guests), but 1
+    GiB are needed)
+    → free memory on pve2, or add another node to nodes in the inventory
+  GUEST  TARGET  DOWNTIME    DATA LOSS  MAX LOSS
+  ct4    pve2    7 min 30 s  4 h        ?
+  ct1    pve2    5 min 30 s  4 h        ?
 
-Nothing that is protected runs on pve2 and pve3.
-If its node died now, ct5 and ct6 would stay down.
-These times are until the copy runs; how soon its service answers is untested.`,
+No protected guest runs on pve2 and pve3.
+ct5 and ct6 would stay down if their nodes failed now.
+Downtime is counted until the copy runs; the startup time of its service is
+untested.`,
   );
 });
 
@@ -48,32 +50,33 @@ test('shows one command for all guests that need confirmation', async () => {
   assert.deepEqual(staysDown(found), []);
   assert.equal(
     auditText(found, 80),
-    `pve1 dies: all 4 containers wait for you
-  ct1, ct4, ct5 and ct6 wait for you: nothing proves that pve1 is off
+    `If pve1 fails: all 4 guests would wait for you
+  ct1, ct4, ct5 and ct6 would wait for you: there is no proof that pve1 is off
     $ proxwarden fence confirm home/pve1
-  CONTAINER  BACK ON  BACK IN  DATA LOST  AT WORST
-  ct1        pve2     ?        4 h        ?
-  ct4        pve2     ?        4 h        ?
-  ct5        pve2     ?        4 h        ?
-  ct6        pve2     ?        4 h        ?
+  GUEST  TARGET  DOWNTIME  DATA LOSS  MAX LOSS
+  ct1    pve2    ?         4 h        ?
+  ct4    pve2    ?         4 h        ?
+  ct5    pve2    ?         4 h        ?
+  ct6    pve2    ?         4 h        ?
 
-Nothing that is protected runs on pve2 and pve3.
-Every protected container comes back when its node dies; 4 wait for you first.
-How long a restore takes here is not known: \`proxwarden drill NAME\` measures it.`,
+No protected guest runs on pve2 and pve3.
+Every protected guest would recover if its node failed; 4 would wait for you
+first.
+Restore times are unknown. Run \`proxwarden drill NAME\` to measure them.`,
   );
   assert.equal(
     auditMarkdown(found),
-    `**Every protected container comes back when its node dies; 4 wait for you first.**
+    `**Every protected guest would recover if its node failed; 4 would wait for you first.**
 
-How long a restore takes here is not known: \`proxwarden drill NAME\` measures it.
+Restore times are unknown. Run \`proxwarden drill NAME\` to measure them.
 
-Nothing that is protected runs on pve2 and pve3.
+No protected guest runs on pve2 and pve3.
 
-### pve1 dies: all 4 containers wait for you
+### If pve1 fails: all 4 guests would wait for you
 
-- ct1, ct4, ct5 and ct6 wait for you: nothing proves that pve1 is off \`proxwarden fence confirm home/pve1\`
+- ct1, ct4, ct5 and ct6 would wait for you: there is no proof that pve1 is off \`proxwarden fence confirm home/pve1\`
 
-| Container | Back on | Back in | Data lost | At worst |
+| Guest | Target | Downtime | Data loss | Max loss |
 | --- | --- | --- | --- | --- |
 | ct1 | pve2 | ? | 4 h | ? |
 | ct4 | pve2 | ? | 4 h | ? |
@@ -90,16 +93,18 @@ test('with many guests, lists only the problems and counts the rest', async () =
   });
   assert.equal(
     auditText(found, 80),
-    `pve1 dies: of 90 containers 10 stay down, 80 come back by themselves; the last
-  one is back in about 2 h 53 min, up to 4 h of data are lost
-  ct90, ct91, ct92, ct93, ct94 and 5 more stay down: no node can take it:
-    home/pve2: it has 256 MiB of memory free (beside 80 GiB promised to others),
-    and 1 GiB are needed
-    → free memory on pve2, or name another node under nodes
+    `If pve1 fails: of 90 guests, 10 would stay down, 80 would recover automatically;
+  downtime up to about 2 h 53 min, data loss up to 4 h
+  ct90, ct91, ct92, ct93, ct94 and 5 more would stay down: no target node is
+    available (home/pve2: the node has 256 MiB of free memory (after 80 GiB
+    reserved for other guests), but 1 GiB are needed)
+    → free memory on pve2, or add another node to nodes in the inventory
 
-Nothing that is protected runs on pve2 and pve3.
-If its node died now, ct90, ct91, ct92, ct93, ct94 and 5 more would stay down.
-These times are until the copy runs; how soon its service answers is untested.`,
+No protected guest runs on pve2 and pve3.
+ct90, ct91, ct92, ct93, ct94 and 5 more would stay down if their nodes failed
+now.
+Downtime is counted until the copy runs; the startup time of its service is
+untested.`,
   );
 });
 
@@ -113,7 +118,7 @@ test('advises bringing back an offline node if the next failure would cost the q
     });
   });
   const [first] = staysDown(found).filter(({ container }) => container === 'ct1');
-  assert.equal(first?.remedy, 'bring pve3 back now: with it the rest keeps the quorum');
+  assert.equal(first?.remedy, 'bring pve3 back online now, so that the cluster keeps quorum');
 });
 
 test('does not count a protected guest as unprotected when its location is unknown without quorum', async () => {

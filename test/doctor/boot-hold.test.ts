@@ -15,14 +15,14 @@ async function risksOf(plant?: (patient: Patient) => void) {
   return {
     ids: findings.map(({ id }) => id),
     audit: bootRisks(findings),
-    safe: lines.flatMap(({ name, summary }) => (summary.includes('never two copies') ? [name] : [])),
+    safe: lines.flatMap(({ name, summary }) => (summary.includes('no split-brain risk') ? [name] : [])),
   };
 }
 
 test('the boot hold is not verified without a root shell', async () => {
   const { ids, audit, safe } = await risksOf();
   assert.deepEqual([ids, safe], [['boot-hold-unverified'], []]);
-  assert.match(audit[0]?.text ?? '', /not verified/);
+  assert.match(audit[0]?.text ?? '', /^cannot verify the boot hold/);
   assert.deepEqual(audit[0]?.commands, ['proxwarden init --boot-hold --print']);
 });
 

@@ -37,8 +37,8 @@ test('predicts that a ready standby is started instead of a restore', async () =
     },
   );
   assert.equal(
-    rowOf(rows, 'pve1 dies', 'ct1'),
-    'automatic: pve1 is powered off, the standby on pve2 is started, with the data of 4 h ago (08:00)',
+    rowOf(rows, 'pve1 fails', 'ct1'),
+    'automatic: pve1 would be fenced, and the standby on pve2 would be started with the data from 4 h ago (08:00)',
   );
 });
 
@@ -54,24 +54,24 @@ test('predicts that a manually stopped guest stays stopped when its node fails',
   );
   assert.deepEqual(
     own.map(({ event, text }) => [event, text]),
-    [['pve1 dies', 'it stays off: stopped by admin@pve!gui (vzstop)']],
+    [['pve1 fails', 'would stay stopped: stopped by admin@pve!gui (vzstop)']],
   );
   const audit = auditOf({ ...diagnosis, observation: facts.observation, now: facts.at });
   assert.deepEqual(staysDown(audit), []);
   assert.ok(audit.every(({ containers }) => containers.every(({ container }) => container !== 'ct1')));
-  const sentence = 'ct1 is off, and stays off when pve1 dies: stopped by admin@pve!gui (vzstop).';
+  const sentence = 'ct1 is stopped, and would stay stopped if pve1 failed: stopped by admin@pve!gui (vzstop).';
   assert.ok(auditText(audit, Infinity).split('\n').includes(sentence));
-  assert.match(auditText(audit, Infinity), /^Every other protected container comes back when its node dies/m);
-  assert.match(auditMarkdown(audit), /^ct1 is off, and stays off when pve1 dies: stopped by /m);
+  assert.match(auditText(audit, Infinity), /^Every other protected guest would recover if its node failed/m);
+  assert.match(auditMarkdown(audit), /^ct1 is stopped, and would stay stopped if pve1 failed: stopped by /m);
 });
 
 test('with API checks only, an isolated node counts as failed once its API stops responding', async () => {
   const { diagnosis, facts } = await visit((p) => yaml(p, "http: 'http://10.0.0.101/'", 'runs: true'));
   const rows = predictionRows(diagnosis.consequences, facts.at);
-  const then = 'after that the same as if it had died: it is really powered off before the copy starts';
-  assert.equal(rowOf(rows, 'pve1 is cut off', 'ct1'), `nothing while its API answers; ${then}`);
+  const then = 'otherwise the same as a node failure, and the node would be fenced before the copy starts';
+  assert.equal(rowOf(rows, 'pve1 is cut off', 'ct1'), `no action while its API responds; ${then}`);
   const others = rows.find(
     ({ event, containers }) => event.endsWith('cut off') && containers.includes('ct2'),
   );
-  assert.equal(others?.text, `nothing while its services answer this machine; ${then}`);
+  assert.equal(others?.text, `no action while its services respond; ${then}`);
 });

@@ -134,19 +134,19 @@ test('suggests one command that runs the job more often, and states the cost', a
   ]);
   assert.equal(
     step.text,
-    'the backups that job nightly makes of ct1, ct2, ct3, ct4, ct5 and 2 more are up to 1 d apart: so much data is lost at worst when a node dies',
+    'job nightly leaves up to 1 d between backups of ct1, ct2, ct3, ct4, ct5 and 2 more, so a node failure could lose that much data',
   );
   assert.equal(
     step.fix,
-    'back up every hour, and go on keeping all days that are kept now: 4 s of work each time, and up to 16.4 GiB more on nas, where 98.9 GiB are free. Standbys and test copies are left out',
+    'back up every hour, and go on keeping all days that are kept now: 4 s of work each time, and up to 16.4 GiB more on nas, where 98.9 GiB are free. The command excludes standbys and test copies',
   );
 });
 
 test('for a backup server, mentions deduplication and advises checking its prune jobs first', async () => {
   const [step] = await steps((p) => saved(p, { server: true }));
   const advice =
-    'back up every hour: a backup server stores only what has changed, so that costs little (at most 4 s of work each time). First look at the server’s own prune jobs, which can’t be seen from here: they, too, have to keep 24 by the hour (keep-hourly)';
-  assert.equal(step?.fix, `${advice}. Standbys and test copies are left out`);
+    "back up every hour; this is cheap because a backup server stores only changes (at most 4 s per run). ProxWarden cannot see the server's prune jobs, so first check that they keep 24 hourly backups (keep-hourly)";
+  assert.equal(step?.fix, `${advice}. The command excludes standbys and test copies`);
   assert.deepEqual(step.commands, [
     `pvesh set /cluster/backup/nightly --schedule '*:00' --prune-backups keep-hourly=24,keep-daily=7 --pbs-change-detection-mode metadata ${EXCLUDE}`,
   ]);

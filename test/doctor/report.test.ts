@@ -25,9 +25,9 @@ test('the report fits 80 columns, starts with the findings, and ends with predic
   for (const line of text.split('\n'))
     assert.ok(line.length <= 80 || line.trimStart().startsWith('$ '), `${line.length}: ${line}`);
   const parts = text.split('\n\n');
-  assert.match(parts[0] ?? '', /^FAIL {2}fence-missing: node pve2 in home\n {6}it has no fence: /);
+  assert.match(parts[0] ?? '', /^FAIL {2}fence-missing: node pve2 in home\n {6}the node has no fence device; /);
   const at = (words: string): number => parts.findIndex((part) => part.startsWith(words));
-  assert.ok(at('FAIL') < at('note') && at('note') < at('here') && at('here') < at('home'));
+  assert.ok(at('FAIL') < at('note') && at('note') < at('ProxWarden host') && at('ProxWarden host') < at('home'));
   assert.equal(
     parts.slice(at('What would happen in home') + 1).join('\n\n'),
     `WHEN            CONTAINER      THEN
@@ -76,10 +76,10 @@ test('fifteen guests with the same prediction share one row and one command', as
   });
   const text = doctorReport(diagnosis, 80, facts.at);
   assert.ok(text.split('\n').length < 80, text);
-  assert.match(text, /\n {6}ct10, ct11, ct12, ct13, ct14 and 10 more: it is watched/);
+  assert.match(text, /\n {6}ct10, ct11, ct12, ct13, ct14 and 10 more: automatic failover is off/);
   assert.match(text, / \$ proxwarden failover ct10 ct11 .* ct24\n/);
   // The other guests keep running when one service fails.
-  assert.match(text, /\na service dies(?:.*\n)+? +\$ proxwarden failover NAME\n/);
+  assert.match(text, /\na service fails(?:.*\n)+? +\$ proxwarden failover NAME\n/);
 });
 
 test('the JSON report has findings and predictions', async () => {

@@ -61,13 +61,13 @@ test('reports exactly the missing privileges, with the command that grants them'
   const { '/storage/nas': _, ...noNas } = FULL;
   assert.deepEqual(await missing(() => noNas), [
     [
-      'it lacks Datastore.Audit and Datastore.AllocateSpace on /storage/nas, needed to list, make and read backups',
+      'the token lacks Datastore.Audit and Datastore.AllocateSpace on /storage/nas, needed to list, create and read backups',
       ['proxwarden init --rights'],
     ],
   ]);
   assert.deepEqual(await missing(() => ({ ...FULL, '/': ['Sys.Audit'] })), [
     [
-      'it lacks Sys.Console on /, needed to keep a dead node’s original from starting when it returns',
+      'the token lacks Sys.Console on /, needed to keep a dead node’s original from starting when it returns',
       ['proxwarden init --rights'],
     ],
   ]);
@@ -75,7 +75,7 @@ test('reports exactly the missing privileges, with the command that grants them'
   const [[text] = ['']] = await missing(() => ({ ...FULL, '/vms': ['VM.Audit'], '/vms/101': ALL }));
   assert.match(
     text,
-    /^it lacks VM.Backup, VM.PowerMgmt, VM.Config.Options and VM.Allocate on \/vms\/1000101,/,
+    /^the token lacks VM.Backup, VM.PowerMgmt, VM.Config.Options and VM.Allocate on \/vms\/1000101,/,
   );
 });
 
@@ -92,7 +92,7 @@ function withAgent(patient: Patient): typeof FULL {
 
 test('an agent check requires the guest agent privilege', async () => {
   assert.deepEqual(await missing(withAgent), [
-    ['it lacks VM.GuestAgent.Audit on /vms, needed to ask its guest agent', ['proxwarden init --rights']],
+    ['the token lacks VM.GuestAgent.Audit on /vms, needed to query the guest agent', ['proxwarden init --rights']],
   ]);
 });
 
@@ -109,7 +109,7 @@ test('on 8.x an agent check requires VM.Monitor, which is granted manually and i
     );
   };
   assert.deepEqual(await rightsIn([]), [
-    'it lacks VM.Monitor on /vms, needed to ask its guest agent',
+    'the token lacks VM.Monitor on /vms, needed to query the guest agent',
     'pveum role modify ProxWardenVm --append 1 --privs VM.Monitor',
   ]);
   assert.deepEqual(await rightsIn(['VM.Monitor']), []);
@@ -162,7 +162,7 @@ test('a VM with node-local devices requires additional privileges', async () => 
   });
   const found = diagnosis.findings.filter(({ id }) => id === 'privilege-missing').map(({ text }) => text);
   assert.deepEqual(found, [
-    'it lacks VM.Config.CDROM and VM.Config.HWType on /vms, needed to leave out what only its node has',
-    'it lacks Mapping.Use on /mapping, needed to restore what uses it',
+    'the token lacks VM.Config.CDROM and VM.Config.HWType on /vms, needed to remove node-specific media and devices from a copy',
+    'the token lacks Mapping.Use on /mapping, needed to restore guests that use the mapping',
   ]);
 });

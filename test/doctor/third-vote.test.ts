@@ -38,7 +38,7 @@ test('suggests an address that the nodes can reach, and no host that fails with 
     { addresses: ['10.0.0.12'] },
     { addresses: ['10.0.0.5'], macs: ['BC:24:11:00:00:01'] },
   ])
-    assert.equal(setupOf(runner), 'pvecm qdevice setup ITS-ADDRESS');
+    assert.equal(setupOf(runner), 'pvecm qdevice setup ADDRESS');
 });
 
 test('with one of three nodes offline, advises bringing that node back', async () => {
@@ -56,6 +56,6 @@ test('with one of three nodes offline, advises bringing that node back', async (
     });
   });
   const fragile = diagnosis.findings.find(({ id }) => id === 'quorum-fragile');
-  assert.equal(fragile?.fix, 'bring pve3 back');
+  assert.equal(fragile?.fix, 'bring pve3 back online');
   assert.deepEqual(fragile.commands, []);
 });

@@ -32,7 +32,7 @@ test('a VM may be restored to a storage for disk images only, and is not called 
   assert.deepEqual(own, []);
   const text = doctorReport(diagnosis, 120, facts.at);
   assert.match(text, /^ {2}ok +guest +7 of them +ct1, ct2, ct3/m);
-  assert.match(text, /^WHEN +GUEST +THEN$/m);
+  assert.match(text, /^IF +GUEST +THEN$/m);
 });
 
 test('reports a VM that Proxmox HA manages', async () => {
