@@ -206,7 +206,7 @@ function nodeFailureText({ containers, others }: Pick<NodeRow, 'containers' | 'o
     ...phrase(of('automatic'), 'fails over automatically', 'fail over automatically'),
     ...phrase(of('by-hand'), 'needs a manual failover', 'need a manual failover'),
     ...phrase(of('blocked'), 'cannot fail over', 'cannot fail over'),
-    ...phrase(unknown, 'has not been polled yet', 'have not been polled yet'),
+    ...phrase(unknown, 'has no prediction yet', 'have no prediction yet'),
     ...phrase([...of('nothing'), ...more], (others ?? 0) > 1 ? 'stay down' : 'stays down', 'stay down'),
   ].join('; ')}${of('by-hand', 'blocked').length === 0 ? '' : ' (`proxwarden doctor` shows why)'}`;
 }

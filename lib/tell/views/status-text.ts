@@ -6,7 +6,7 @@ import type { Suspension, State } from '../../model/state/state.ts';
 import type { Operation } from '../../model/operation.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import { counted, listed } from '../../util/text.ts';
-import { formatAgo, formatSince } from '../../util/units.ts';
+import { formatAgo } from '../../util/units.ts';
 import { pauseLines, type MaintenanceRow } from './brakes.ts';
 import { nodeTable, type NodeRow } from './node-table.ts';
 import { statusTable, type StatusRow } from './status-table.ts';
@@ -100,7 +100,7 @@ function standbyNotes(standbys: Status['standbys'], now: number): string[] {
 
 /** Why the tables may be wrong: they are too old, or something could not be read. */
 export function statusWarnings({ stale, lookedAt, problems, at }: Status): string[] {
-  const silence = `this status is outdated because the last poll was ${formatSince(lookedAt, at)} ago; check whether the timer is running, or run \`proxwarden check\` to poll now`;
+  const silence = `this status is outdated because the last poll was ${formatAgo(lookedAt, at)}; check whether the timer is running, or run \`proxwarden check\` to poll now`;
   return [...(stale ? [silence] : []), ...problems];
 }
 

@@ -115,7 +115,7 @@ function nothingNewError(cluster: string, leftOut: readonly string[], state: Sta
   const hints = [
     ...(state?.lastRunAt == null
       ? [
-          'this host does not monitor them yet; run `proxwarden doctor` to check the setup, then `proxwarden install`',
+          'this host does not monitor the guests yet; run `proxwarden doctor` to check the setup, then `proxwarden install`',
         ]
       : []),
     ...(leftOut.length === 0 ? [] : [`left out: ${leftOut.join('; ')}`]),
