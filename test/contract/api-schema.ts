@@ -119,7 +119,7 @@ function objectComplaints(
 ): string[] {
   const wrong = [...values].flatMap(([name, value]) => {
     const property = properties[name] ?? properties[name.replace(/\d+$/, '[n]')];
-    if (property === undefined) return [`${name} is no parameter of it`];
+    if (property === undefined) return [`${name} is an unknown parameter`];
     if (property.requires !== undefined && !values.has(property.requires))
       return [`${name} needs ${property.requires}`];
     const kinds = property['instance-types'];
@@ -138,9 +138,9 @@ function valueComplaints(property: PropertySchema, value: string): string[] {
   const { type = 'string', format } = property;
   // Perl counts code points.
   const length = Array.from(value).length;
-  if (type === 'boolean' && !/^[01]$/.test(value)) return [`${value} is no form boolean`];
-  if (type === 'integer' && !/^-?\d+$/.test(value)) return [`${value} is no integer`];
-  if (type === 'number' && !/^-?(?:\d+(?:\.\d*)?|\.\d+)$/.test(value)) return [`${value} is no number`];
+  if (type === 'boolean' && !/^[01]$/.test(value)) return [`${value} is not a boolean`];
+  if (type === 'integer' && !/^-?\d+$/.test(value)) return [`${value} is not an integer`];
+  if (type === 'number' && !/^-?(?:\d+(?:\.\d*)?|\.\d+)$/.test(value)) return [`${value} is not a number`];
   if (
     ['integer', 'number'].includes(type) &&
     (Number(value) < (property.minimum ?? -Infinity) || Number(value) > (property.maximum ?? Infinity))

@@ -86,82 +86,82 @@ interface World {
 const BAD: Readonly<Record<string, World>> = {
   'headers that never end': {
     bytes: drip(`HTTP/1.1 200 OK\r\n${TYPE}`, 'x-slow: 1\r\n'),
-    says: /gave no complete answer: no answer within 5 s/,
+    says: /no complete response from .*: no response within 5 s/,
   },
   'a status line that never ends': {
     bytes: drip('HTTP/1.1 2', '0'),
-    says: /gave no complete answer: /,
+    says: /no complete response from .*: /,
   },
   'a body that trickles forever': {
     bytes: drip(`HTTP/1.1 200 OK\r\n${TYPE}transfer-encoding: chunked\r\n\r\n`, '1\r\n \r\n'),
-    says: /gave no complete answer: no answer within 5 s/,
+    says: /no complete response from .*: no response within 5 s/,
   },
   'endless informational responses': {
     bytes: drip('', 'HTTP/1.1 102 Processing\r\n\r\n'),
-    says: /gave no complete answer: /,
+    says: /no complete response from .*: /,
   },
   'chunked garbage': {
     bytes: http(`${TYPE}transfer-encoding: chunked\r\n`, 'zz\r\n{"data":1}\r\n0\r\n\r\n'),
-    says: /gave no complete answer: it does not speak HTTP as it should/,
+    says: /no complete response from .*: invalid HTTP response/,
   },
-  'no HTTP at all': { bytes: 'SSH-2.0-OpenSSH_9.2\r\n', says: /it does not speak HTTP as it should/ },
+  'no HTTP at all': { bytes: 'SSH-2.0-OpenSSH_9.2\r\n', says: /invalid HTTP response/ },
   'a content length that is not a number': {
     bytes: http(`${TYPE}content-length: many\r\n`, '{"data":1}'),
-    says: /it does not speak HTTP as it should/,
+    says: /invalid HTTP response/,
   },
   'two different lengths': {
     bytes: http(`${TYPE}content-length: 10\r\ncontent-length: 11\r\n`, '{"data":1}'),
-    says: /gave no complete answer: /,
+    says: /no complete response from .*: /,
   },
   'the connection closed in mid-body': {
     bytes: http(`${TYPE}content-length: 500\r\n`, '{"data":{"ver'),
-    says: /gave no complete answer: (connection lost|the answer was cut short)/,
+    says: /no complete response from .*: (connection lost|the response was truncated)/,
   },
   'the connection closed in a chunk': {
     bytes: http(`${TYPE}transfer-encoding: chunked\r\n`, '40\r\n{"data":{"ver'),
-    says: /gave no complete answer: (connection lost|the answer was cut short)/,
+    says: /no complete response from .*: (connection lost|the response was truncated)/,
   },
   'a header of a megabyte': {
     bytes: http(`x-big: ${'x'.repeat(1024 * 1024)}\r\n${TYPE}`, '{}'),
-    says: /gave no complete answer: the answer has too many headers/,
+    says: /no complete response from .*: the response has too many headers/,
   },
   'unrequested gzip': {
     bytes: withLength(gzipSync('{"data":{"version":"8.4"}}'), `${TYPE}content-encoding: gzip\r\n`),
-    says: /cannot be used: it is compressed \(gzip\), which nobody asked for/,
+    says: /the response from .* is compressed \(gzip\), which was not requested/,
   },
   'a gzip bomb': {
     bytes: withLength(gzipSync(Buffer.alloc(50_000_000, ' ')), `${TYPE}content-encoding: gzip\r\n`),
-    says: /cannot be used: it is compressed \(gzip\), which nobody asked for/,
+    says: /the response from .* is compressed \(gzip\), which was not requested/,
   },
   'another content type': {
     bytes: withLength('{"data":{"version":"8.4"}}', 'content-type: text/plain\r\n'),
-    says: /cannot be used: it is of type text\/plain, not JSON/,
+    says: /the response from .* is of type text\/plain, not JSON/,
   },
   'no content type': {
     bytes: withLength('{"data":{"version":"8.4"}}', ''),
-    says: /cannot be used: it is without a content type, not JSON/,
+    says: /the response from .* is of unknown type, not JSON/,
   },
-  'an empty body with status 200': { bytes: withLength(''), says: /its JSON is cut or broken/ },
+  'an empty body with status 200': { bytes: withLength(''), says: /is truncated or invalid JSON/ },
   'no content': {
     bytes: http('', '', '204 No Content'),
-    says: /cannot be used: its status is 204/,
+    says: /the response from .* has status 204/,
   },
   'unclosed nesting': {
     bytes: withLength(`{"data":${'['.repeat(200_000)}`),
-    says: /its JSON is cut or broken/,
+    says: /is truncated or invalid JSON/,
   },
-  'NUL bytes': { bytes: withLength(Buffer.alloc(100)), says: /its JSON is cut or broken/ },
+  'NUL bytes': { bytes: withLength(Buffer.alloc(100)), says: /is truncated or invalid JSON/ },
   'the response to a different request': {
     bytes: withLength('{"data":[{"vmid":101}]}'),
-    says: /is not as expected/,
+    says: /has an unexpected format/,
   },
   'a redirect to another host': {
     bytes: http('location: https://evil.example/\r\ncontent-length: 0\r\n', '', '302 Found'),
-    says: /answers with a redirect \(302\), which a Proxmox VE API does not do/,
+    says: /responds with a redirect \(302\), which the Proxmox VE API never does/,
   },
   'a login page of a proxy': {
     bytes: withLength('<!doctype html><title>Login</title>', 'content-type: text/html\r\n'),
-    says: /it is a web page, not JSON/,
+    says: / is a web page, not JSON/,
   },
   'a 503 of a load balancer, as JSON': {
     bytes: http(`${TYPE}content-length: 26\r\n`, '{"error":"no backend left"}', '503 Service Unavailable'),
@@ -169,7 +169,7 @@ const BAD: Readonly<Record<string, World>> = {
   },
   'a 504 without a reason': {
     bytes: http('content-length: 0\r\n', '', '504 '),
-    says: /answers 504, which comes from something in front of the API/,
+    says: /responds with 504, which comes from a proxy in front of the API/,
   },
 };
 
@@ -342,5 +342,5 @@ test('does not read `"data":null` as an empty list, because an empty netstat is 
     api.tasks('pve1', { vmid: 101, since: 0 }),
     api.permissions(),
   ];
-  for (const call of calls) await assert.rejects(call, /cannot be used: it is not as expected/);
+  for (const call of calls) await assert.rejects(call, /the response from .* has an unexpected format/);
 });

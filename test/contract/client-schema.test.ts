@@ -250,32 +250,32 @@ test('the schema check detects invalid requests', () => {
   const lxc = { vmid: '101', ostemplate: VOLID };
   const cases: readonly (readonly [found: string[], expected: RegExp])[] = [
     [find('GET', '/nodes/pve1/nonsense'), /^there is no such call$/],
-    [find('POST', '/nodes/pve1/lxc/101/status/start', 'now=1'), /^now is no parameter of it$/],
+    [find('POST', '/nodes/pve1/lxc/101/status/start', 'now=1'), /^now is an unknown parameter$/],
     [find('POST', '/nodes/pve1/lxc/99/status/start'), /^vmid: 99 is out of range$/],
-    [find('POST', '/nodes/pve1/lxc/1e3/status/start'), /^vmid: 1e3 is no integer$/],
-    [find('PUT', '/nodes/pve1/lxc/101/config', 'onboot=true'), /^onboot: true is no form boolean$/],
+    [find('POST', '/nodes/pve1/lxc/1e3/status/start'), /^vmid: 1e3 is not an integer$/],
+    [find('PUT', '/nodes/pve1/lxc/101/config', 'onboot=true'), /^onboot: true is not a boolean$/],
     [find('PUT', '/nodes/pve1/lxc/101/config', 'onboot=1&onboot=0'), /^onboot is given twice$/],
     [find('POST', '/nodes/pve1/lxc', 'vmid=101'), /^ostemplate is missing$/],
     [find('POST', '/nodes/pve1/vzdump', 'mode=fast'), /^mode: fast is not in the list$/],
     [find('POST', '/nodes/pve1/vzdump', 'notes-template=x'), /^notes-template needs storage$/],
     [find('DELETE', '/nodes/pve1/lxc/101', 'purge=1'), /^a DELETE with a body is refused$/],
-    [find('GET', '/nodes/pve%201/lxc'), /^node: "pve 1" is no pve-node$/],
-    [find('PUT', '/nodes/pve1/lxc/101/config', { tags: 'a;ü' }), /^tags: .* is no pve-tag-list$/],
-    [find('PUT', '/nodes/pve1/lxc/101/config', { delete: 'tags,-' }), /^delete: .* is no pve-configid-list$/],
+    [find('GET', '/nodes/pve%201/lxc'), /^node: "pve 1" is not a valid pve-node$/],
+    [find('PUT', '/nodes/pve1/lxc/101/config', { tags: 'a;ü' }), /^tags: .* is not a valid pve-tag-list$/],
+    [find('PUT', '/nodes/pve1/lxc/101/config', { delete: 'tags,-' }), /^delete: .* is not a valid pve-configid-list$/],
     [find('POST', '/nodes/pve1/lxc', { ...lxc, net0: 'name=eth0,mtu=1' }), /^net0: mtu: 1 is out of range$/],
     [find('POST', '/nodes/pve1/lxc', { ...lxc, net0: 'bridge=vmbr0' }), /^net0: name is missing$/],
     [
       find('POST', '/nodes/pve1/lxc', { ...lxc, net0: 'name=eth0,ip=10.0.0.1' }),
-      /^net0: ip: "10\.0\.0\.1" is no pve-ipv4-config$/,
+      /^net0: ip: "10\.0\.0\.1" is not a valid pve-ipv4-config$/,
     ],
     [
       find('POST', '/nodes/pve1/lxc', { ...lxc, rootfs: 'local-lvm:8,sise=8G' }),
-      /^rootfs: sise is no parameter of it$/,
+      /^rootfs: sise is an unknown parameter$/,
     ],
     [find('POST', '/nodes/pve1/lxc', { ...lxc, mp0: 'local-lvm:8' }), /^mp0: mp is missing$/],
     [
       find('POST', '/nodes/pve1/vzdump', { 'prune-backups': 'keep-all=1,keep-last=2' }),
-      /^prune-backups: .* is no prune-backups$/,
+      /^prune-backups: .* is not a valid prune-backups$/,
     ],
     [
       find('POST', '/cluster/ha/rules', {

@@ -85,7 +85,7 @@ const CASES: readonly Case[] = [
   {
     name: 'JSON cut short by the server',
     handler: (_, response) => response.writeHead(200, JSON_TYPE).end('{"data":"UPID:pve1:00'),
-    message: /its JSON is cut or broken/,
+    message: /is truncated or invalid JSON/,
   },
   {
     name: 'connection lost in the middle of the body',
@@ -93,7 +93,7 @@ const CASES: readonly Case[] = [
       response.writeHead(200, { ...JSON_TYPE, 'content-length': 100 });
       response.write('{"data":', () => response.socket?.destroy());
     },
-    message: /gave no complete answer: (connection lost|the answer was cut short)/,
+    message: /no complete response from .*: (connection lost|the response was truncated)/,
   },
   {
     name: 'an HTML 502 of a proxy',
@@ -104,12 +104,12 @@ const CASES: readonly Case[] = [
   {
     name: 'a web page',
     handler: (_, response) => response.writeHead(200, { 'content-type': 'text/html' }).end('<!DOCTYPE html>'),
-    message: /it is a web page, not JSON, so this is not a Proxmox VE API/,
+    message: / is a web page, not JSON, so this is not a Proxmox VE API/,
   },
   {
     name: 'JSON of something else',
     handler: (_, response) => response.writeHead(200, JSON_TYPE).end('{"status":"ok"}'),
-    message: /it has no "data", so this is not a Proxmox VE API/,
+    message: /has no "data" field, so this is not a Proxmox VE API/,
   },
   {
     name: 'a body that never ends',
@@ -118,19 +118,19 @@ const CASES: readonly Case[] = [
       const timer = setInterval(() => response.write(' '), 20);
       response.on('close', () => clearInterval(timer));
     },
-    message: /gave no complete answer: no answer within 1 s/,
+    message: /no complete response from .*: no response within 1 s/,
     timeoutMs: 1000,
   },
   {
     name: 'no response at all',
     handler: () => undefined,
-    message: /gave no complete answer: no answer within 1 s/,
+    message: /no complete response from .*: no response within 1 s/,
     timeoutMs: 1000,
   },
   {
     name: 'a reset after the request',
     handler: (_, response) => response.socket?.destroy(),
-    message: /gave no complete answer: connection lost/,
+    message: /no complete response from .*: connection lost/,
   },
 ];
 for (const { name, handler, message, timeoutMs } of CASES) {
@@ -236,7 +236,7 @@ test('reports that a plain HTTP port does not support TLS', async () => {
   const api = client([plain.endpoint.replace('http:', 'https:')]);
   const error = await rejected(start(api));
   assert.equal(error.outcome, 'not-sent');
-  assert.match(error.message, /does not speak TLS/);
+  assert.match(error.message, /does not use TLS/);
   await api.close();
   await plain.close();
 });

@@ -86,8 +86,8 @@ function splitList(value: string): string[] {
 /** The error of a value for that format, or null. A format that is missing here is an error, too. */
 export function formatComplaint(format: string, value: string): string | null {
   const exact = ITEMS[format];
-  if (exact !== undefined) return exact(value) ? null : `${JSON.stringify(value)} is no ${format}`;
+  if (exact !== undefined) return exact(value) ? null : `${JSON.stringify(value)} is not a valid ${format}`;
   const item = format.endsWith('-list') ? ITEMS[format.slice(0, -'-list'.length)] : undefined;
   if (item === undefined) return `no check for format ${format}: add it to test/contract/formats.ts`;
-  return splitList(value).every(item) ? null : `${JSON.stringify(value)} is no ${format}`;
+  return splitList(value).every(item) ? null : `${JSON.stringify(value)} is not a valid ${format}`;
 }

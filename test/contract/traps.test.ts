@@ -38,14 +38,14 @@ test('a vzdump on the wrong node is an error, although PVE responds with 200 and
   const error: unknown = await bench.clock.run(asked.catch((reason: unknown) => reason));
   assert(error instanceof PveError);
   assert.equal(error.outcome, 'refused');
-  assert.match(error.message, /made no backup: it is not on that node/);
+  assert.match(error.message, /created no backup, because the guest is not on that node/);
 });
 
 test('a start on the wrong node returns a UPID, then its task fails', async (t) => {
   const lab = inLab(t);
   const error = await endOf(lab, lab.api.start('pve2', 101));
   assert.equal(error.outcome, 'refused');
-  assert.match(error.message, /there is no container 101 on pve2/);
+  assert.match(error.message, /there is no CT 101 on pve2/);
 });
 
 test('a restore from a missing archive returns a UPID, then its task fails', async (t) => {
@@ -55,7 +55,7 @@ test('a restore from a missing archive returns a UPID, then its task fails', asy
     lab,
     lab.api.restore('pve2', { vmid: 1101, volid, storage: 'local', description: '', tags: [], mounts: null }),
   );
-  assert.match(error.message, /that backup is gone from its storage/);
+  assert.match(error.message, /the backup no longer exists/);
 });
 
 test('a start of a locked guest returns a UPID, then its task fails', async (t) => {
@@ -65,7 +65,7 @@ test('a start of a locked guest returns a UPID, then its task fails', async (t) 
     backups: [],
   });
   const error = await endOf(lab, lab.api.start('pve1', 101));
-  assert.match(error.message, /it is locked: .*\(CT is locked \(backup\)\) — .*`pct unlock 101`/);
+  assert.match(error.message, /the guest is locked by .*\(CT is locked \(backup\)\) — .*`pct unlock 101`/);
 });
 
 test('a failed backup reports the guest’s error instead of "job errors"', async (t) => {
@@ -151,7 +151,7 @@ test('rejects a vmid that is not a number', async (t) => {
       await api.close();
       await server.close();
     });
-    await assert.rejects(api.netstat('pve1'), /is not as expected/, JSON.stringify(vmid));
+    await assert.rejects(api.netstat('pve1'), /has an unexpected format/, JSON.stringify(vmid));
   }
 });
 

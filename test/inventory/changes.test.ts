@@ -55,9 +55,9 @@ test('lists guests that lose protection first, with every changed setting', (t) 
       .replace(/ {2}old: .*\n/, '  new: { vmid: 104, checks: [ping: 10.0.0.9] }\n'),
   );
   assert.deepEqual(brief(list), [
-    'loses | old | was watched only, is removed from the inventory | nothing looks after it any more',
-    'loses | web | was protected automatically, will be watched only | mode: protect → observe',
-    'changes | dns | stays protected automatically, with other settings | failureThreshold: 3 → 5 | nodes: pve2 → pve3, pve2',
+    'loses | old | was monitored only, is removed from the inventory | the guest is no longer monitored or protected',
+    'loses | web | was protected automatically, will be monitored only | mode: protect → observe',
+    'changes | dns | stays protected automatically, with changed settings | failureThreshold: 3 → 5 | nodes: pve2 → pve3, pve2',
     'gains | new | new, will be protected automatically',
   ]);
   assert.equal(changesSummary(list), '2 lose protection, 1 gains it, 1 keeps it with other settings');
@@ -82,12 +82,12 @@ test('groups identical changes, and lists weakened protection first', (t) => {
   );
   assert.deepEqual(lines, [
     '9 gain it, 2 keep it with other settings',
-    'weaker: web stays protected by hand, with other settings',
-    '  LOOK: proof: offline-accepted: a node that is only cut off may go on running it beside its copy',
+    'weaker: web stays protected manually, with changed settings',
+    '  LOOK: proof: offline-accepted risks split-brain, because an unreachable node may still run the original',
     '  failover.proof: stopped → offline-accepted',
-    'old stays watched only, with other settings',
+    'old stays monitored only, with changed settings',
     '  failover.auto: false → true',
-    '9: protected by hand → protected automatically: app0, app1, app2, app3, app4, app5, app6, app7 and dns',
+    '9: protected manually → protected automatically: app0, app1, app2, app3, app4, app5, app6, app7 and dns',
     '  failover.auto: false → true',
   ]);
 });
@@ -107,12 +107,12 @@ test('flags changes that reduce safety, send the token elsewhere or run a new pr
   const risks = Object.fromEntries(list.map((change) => [change.subject, change.risks]));
   assert.deepEqual(risks['cluster home'], [
     'the token will be sent to https://evil.example:8006',
-    'tls.insecure: whoever is in between can take the token',
+    'tls.insecure lets a man in the middle read the token',
   ]);
-  assert.deepEqual(risks['program hooks/check'], ['it will run on the runner, with its rights: read it']);
+  assert.deepEqual(risks['program hooks/check'], ['the program will run on the ProxWarden host with ProxWarden’s privileges; review it']);
   assert.deepEqual(
-    risks['web']?.map((risk) => risk.split(':')[0]),
-    ['proof', 'returnRisk', 'backup.maxAge', 'another vmid'],
+    risks['web']?.map((risk) => /^(the vmid changed|[\w.]+)/.exec(risk)?.[0]),
+    ['proof', 'returnRisk', 'backup.maxAge', 'the vmid changed'],
   );
 });
 

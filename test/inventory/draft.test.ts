@@ -156,11 +156,11 @@ test('chooses a shared storage for backups and one on all nodes for disks, and f
   };
   assert.deepEqual(chooseStorage(world, 'backup', undefined), {
     storage: 'nas',
-    review: 'pve2 has none of that name',
+    review: 'pve2 has no storage of this name',
   });
-  assert.match(chooseStorage(world, 'backup', 'local').review ?? '', /^it is not shared, so the backups of/);
+  assert.match(chooseStorage(world, 'backup', 'local').review ?? '', /^this storage is not shared, so the backups of/);
   assert.deepEqual(chooseStorage(world, 'rootdir', undefined), { storage: 'lvm', review: null });
-  assert.match(chooseStorage(world, 'rootdir', 'tank').review ?? '', /no storage of that name/);
+  assert.match(chooseStorage(world, 'rootdir', 'tank').review ?? '', /cannot see a storage of this name/);
   assert.deepEqual(chooseStorage(SURVEYED, 'backup', undefined).storage, 'CHANGE-ME');
 });
 
@@ -243,10 +243,10 @@ test('writes the expected file for a small cluster', () => {
     checks:
       - tcp: 10.0.0.53:53
 
-# Not in here:
+# Left out of this file:
 #   105 tpl: it is a template
 `),
   );
-  assert.match(text, /REVIEW: when one of two nodes is dead there is no quorum/);
+  assert.match(text, /REVIEW: if one of two nodes fails, quorum is lost/);
   assert.doesNotMatch(text, / \n|\n\n\n|[^\n]$/);
 });

@@ -29,6 +29,6 @@ test('drill.between without drill.every is refused', (t) => {
   const text = `${HEAD}containers:\n${container('dns', 101, '    drill: { between: 01:00-05:00 }\n')}`;
   assert.match(
     linesOf(t, text).join('\n'),
-    /drill\.between {2}says when, and not how often {2}add every: 7d/,
+    /drill\.between {2}requires drill\.every {2}add every: 7d/,
   );
 });

@@ -9,11 +9,11 @@ import { container, folder, HEAD, linesIn, linesOf, problemsIn } from './folder.
 
 test('reports a missing directory, a file in its place, and an empty directory', (t) => {
   const dir = folder(t, { 'a.yaml': HEAD, 'empty/README.md': 'nothing' });
-  assert.match(linesIn(join(dir, 'none')).join(), /does not exist {2}name it with --inventory DIR/);
-  assert.match(linesIn(join(dir, 'a.yaml')).join(), /is not a folder/);
+  assert.match(linesIn(join(dir, 'none')).join(), /does not exist {2}specify it with --inventory DIR/);
+  assert.match(linesIn(join(dir, 'a.yaml')).join(), /is not a directory/);
   assert.match(linesIn(join(dir, 'a.yaml', 'x')).join(), /does not exist/);
-  assert.match(linesIn(join(dir, 'empty')).join(), /holds no \*\.yaml file/);
-  assert.match(linesIn('a\u0000b').join(), /can't be read/);
+  assert.match(linesIn(join(dir, 'empty')).join(), /contains no \*\.yaml file/);
+  assert.match(linesIn('a\u0000b').join(), /cannot be read/);
 });
 
 test('refuses a file that is empty or is not a mapping', (t) => {
@@ -60,15 +60,15 @@ test('reports the correct line in a file with CR line endings', (t) => {
 });
 
 test('locates invisible characters and pasted Markdown', (t) => {
-  const space = 'has a no-break space where YAML wants an ordinary one';
+  const space = 'contains a no-break space';
   const cases: readonly (readonly [string, string])[] = [
     ['cluster:\u00a0home\n', `1:9    ${space}`],
     ['cluster: home\napi:\n\u202f\u202ftoken: env:A\n', `3:1    ${space}`],
     ['cluster: home\u00a0\n', `1:10  cluster  ${space}`],
     ['cluster: home\ninterval\u3000: 5s\n', `2:1    ${space}`],
     ['cluster: home\ncontainers: { a: { vmid: 101\u00a0# web\n } }', `2:26  containers.a.vmid  ${space}`],
-    ['cluster: home\napi:\n  token: env:A\n\ttls: {}\n', '4:1    is not YAML: a tab in the indentation'],
-    ['```yaml\ncluster: home\n```\n', '1:1    is not YAML: a line of Markdown'],
+    ['cluster: home\napi:\n  token: env:A\n\ttls: {}\n', '4:1    invalid YAML (tab in the indentation)'],
+    ['```yaml\ncluster: home\n```\n', '1:1    invalid YAML (Markdown code fence)'],
   ];
   for (const [text, wanted] of cases) {
     const lines = linesOf(t, text);
@@ -136,15 +136,15 @@ test('programs must be executable files inside the directory after links are res
   assert.deepEqual(
     problemsIn(dir).map((p) => p.message),
     [
-      'is outside of the inventory folder',
-      'is outside of the inventory folder',
+      'is outside the inventory directory',
+      'is outside the inventory directory',
       'is not executable',
       'is not a regular file',
       'does not exist',
-      'is outside of the inventory folder',
+      'is outside the inventory directory',
       'does not exist',
-      'is outside of the inventory folder',
-      'is outside of the inventory folder',
+      'is outside the inventory directory',
+      'is outside the inventory directory',
     ],
   );
   const fine = HEAD.concat('hooks: { before: [hooks/inner] }\n');
@@ -155,7 +155,7 @@ test('programs must be executable files inside the directory after links are res
 
 test('limits the number and size of files', (t) => {
   const many = Object.fromEntries(Array.from({ length: 201 }, (_, i) => [`${i}.yaml`, 'limits: {}\n']));
-  assert.match(linesIn(folder(t, many)).join(), /holds 201 inventory files {2}at most 200/);
+  assert.match(linesIn(folder(t, many)).join(), /contains 201 inventory files {2}merge them into at most 200/);
   const filler = (bytes: number): string => `${HEAD}#${'x'.repeat(bytes - HEAD.length - 2)}\n`;
   assert.match(linesOf(t, filler(1024 ** 2 + 1)).join(), /is larger than 1 MiB/);
   assert.deepEqual(loadInventory(folder(t, { 'a.yaml': filler(1024 ** 2) })).guests, {});
@@ -171,7 +171,7 @@ const BOMBS: readonly [string, () => string, RegExp][] = [
         .join('')}`,
     /uses more than 100 aliases/,
   ],
-  ['an alias of itself', () => 'cluster: &a [*a]\n', /is an alias of a value that it is part of/],
+  ['an alias of itself', () => 'cluster: &a [*a]\n', /is a recursive alias/],
   ['unclosed brackets', () => `a: ${'['.repeat(100_000)}`, /is nested too deeply/],
   ['deep lists on one line', () => '- '.repeat(100_000), /is nested too deeply/],
   ['deep keys on one line', () => '? '.repeat(100_000), /is nested too deeply/],
@@ -185,7 +185,7 @@ const BOMBS: readonly [string, () => string, RegExp][] = [
     () => Array.from({ length: 40 }, (_, i) => `${' '.repeat(i)}a:\n`).join(''),
     /is nested too deeply/,
   ],
-  ['very many values', () => `a: [${'1,'.repeat(260_000)}]`, /holds more than 250000 values/],
+  ['very many values', () => `a: [${'1,'.repeat(260_000)}]`, /exceeds the limit of 250000 values/],
   ['very many errors', () => `a: [${'!x 1,'.repeat(10_000)}]`, /has a YAML tag/],
 ];
 for (const [name, text, expected] of BOMBS) {
@@ -218,6 +218,6 @@ test('an unparsable file neither hides the problems of other files nor causes fo
   });
   assert.deepEqual(
     problemsIn(dir).map((p) => `${p.path} ${p.message}`),
-    [' is not YAML: a bracket above is still open', 'containers.x.oops is an unknown key'],
+    [' invalid YAML (unclosed bracket above this line)', 'containers.x.oops is an unknown key'],
   );
 });

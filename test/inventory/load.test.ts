@@ -301,7 +301,7 @@ test('warns about a node name that looks like a typo, unless several guests use 
     ...to('web', 'pve4'),
   });
   assert.equal(slips.length, 1);
-  assert.match(slips[0] ?? '', /^a\.yaml:7: dns may go to pve33, .*did you mean pve3\?/);
+  assert.match(slips[0] ?? '', /^a\.yaml:7: target node pve33 of dns .*did you mean pve3\?/);
 });
 
 test('warns about unsafe settings', (t) => {
@@ -311,7 +311,7 @@ test('warns about unsafe settings', (t) => {
   assert.equal(warnings.length, 2);
   assert.match(
     warnings.join('\n'),
-    /home.*tls\.insecure[^]*a: proof is fenced, but no node of home has a fence/,
+    /home.*tls\.insecure[^]*a: .*proof is fenced and no node of home has a fence/,
   );
 });
 
@@ -320,12 +320,12 @@ test('programs outside the directory must be listed in PROXWARDEN_ALLOWED_HOOKS'
   const dir = folder(t, { 'a.yaml': text });
   assert.match(
     linesIn(dir).join('\n'),
-    /^9:19 {2}hooks\.before\[0\] {2}is outside of the inventory folder {2}.*PROXWARDEN_ALLOWED_HOOKS/,
+    /^9:19 {2}hooks\.before\[0\] {2}is outside the inventory directory {2}.*PROXWARDEN_ALLOWED_HOOKS/,
   );
   const env = { PROXWARDEN_ALLOWED_HOOKS: '/nowhere:/bin/sh' };
   assert.equal(loadInventory(dir, { env }).guests['a']?.hooks.before[0]?.path, '/bin/sh');
   const gone = folder(t, { 'a.yaml': text.replace('/bin/sh', '/nowhere') });
-  assert.match(linesIn(gone, env).join('\n'), /can't be reached \(ENOENT\)/);
+  assert.match(linesIn(gone, env).join('\n'), /cannot be accessed \(ENOENT\)/);
 });
 
 test('a password reference is resolved like a token’s, and the user is part of the digest', (t) => {
@@ -340,7 +340,7 @@ test('a password reference is resolved like a token’s, and the user is part of
   });
   assert.notEqual(inventory.digest, load(api('ops@ldap')).digest);
   const insecure = load(api('root@pam').replace('user:', 'tls: { insecure: true }, user:'));
-  assert.match(insecure.warnings.join(), /anyone in between can take the secret/);
+  assert.match(insecure.warnings.join(), /a man in the middle can read the secret/);
 });
 
 test('keepApart groups are collected from all files', (t) => {

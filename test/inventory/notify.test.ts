@@ -53,9 +53,9 @@ test('tls.ca works the same for every server, and is refused without TLS', (t) =
       `{ ntfy: { url: "http://h/x", ${tls} } }`,
     )}heartbeat: { url: "http://h/", ${tls} }\n`,
   ).join('\n');
-  assert.match(said, /email\.tls {2}stands beside plaintext/);
-  assert.match(said, /ntfy\.tls {2}stands beside an address without a certificate/);
-  assert.match(said, /heartbeat\.tls {2}stands beside an address without a certificate/);
+  assert.match(said, /email\.tls {2}cannot be combined with plaintext/);
+  assert.match(said, /ntfy\.tls {2}requires an https URL/);
+  assert.match(said, /heartbeat\.tls {2}requires an https URL/);
 });
 
 test('reports each problem of a notification target at its location', (t) => {
@@ -72,13 +72,13 @@ test('reports each problem of a notification target at its location', (t) => {
   );
   const said = linesOf(t, wrong);
   for (const part of [
-    '3:14  notify.to[0].slack  holds a literal value where only a reference to a secret may be',
-    'notify.to[1]  holds more than one way',
-    'notify.to[2]  says no way to tell anybody',
-    'notify.to[3].email.user  has a user or a password, and not both',
-    'notify.to[4].email.plaintext  would send the password in the clear',
-    'notify.to[5].email.server  is not a mail server',
-    'notify.to[5].email.from  is not an e-mail address',
+    '3:14  notify.to[0].slack  must be a reference to a secret, not a literal value',
+    'notify.to[1]  has more than one target type',
+    'notify.to[2]  has no target type',
+    'notify.to[3].email.user  requires password',
+    'notify.to[4].email.plaintext  would send the password unencrypted',
+    'notify.to[5].email.server  is not an SMTP URL',
+    'notify.to[5].email.from  is not an email address',
     'notify.to[6].webhook',
     'notify.to[8].ntfy',
     'notify.to[8].when[0]',
@@ -92,7 +92,7 @@ test('reports each problem of a notification target at its location', (t) => {
 
 test('refuses a program outside the directory, duplicate target names, and conflicting files', (t) => {
   const programs = linesOf(t, to('{ exec: /bin/sh, name: a }', '{ exec: hooks/missing, name: b }'));
-  assert.match(programs[0] ?? '', /to\[0\]\.exec {2}is outside of the inventory folder/);
+  assert.match(programs[0] ?? '', /to\[0\]\.exec {2}is outside the inventory directory/);
   assert.match(programs[1] ?? '', /to\[1\]\.exec {2}does not exist/);
   const lines = linesIn(
     folder(t, {
@@ -101,7 +101,7 @@ test('refuses a program outside the directory, duplicate target names, and confl
     }),
   );
   assert.equal(lines.length, 3, lines.join('\n'));
-  assert.match(lines.join('\n'), /is called ntfy, as the one in .*a\.yaml:3 is/);
+  assert.match(lines.join('\n'), /has the same name \(ntfy\) as the target in .*a\.yaml:3/);
   assert.match(lines.join('\n'), /notify\.repeat {2}differs from/);
-  assert.match(lines.join('\n'), /heartbeat {2}is given in .* already/);
+  assert.match(lines.join('\n'), /heartbeat {2}is already defined in .*a\.yaml/);
 });

@@ -18,9 +18,9 @@ test('the message lists every problem of every file as file:line:col: path: prob
       assert.ok(error instanceof InventoryError);
       assert.deepEqual(error.message.replaceAll(`${dir}/`, '').split('\n'), [
         'a.yaml:5:1: defalts: is an unknown key → did you mean defaults?',
-        'b.yaml:5:1: is not YAML: wrong indentation → align it with the lines that it belongs to',
+        'b.yaml:5:1: invalid YAML (wrong indentation) → align the line with the others of its block',
         'c.yaml:6:15: containers.c.interval: has no unit → for example 90s, 15m or 24h',
-        'c.yaml:7:24: containers.c.failover.proof: is "stoped", which is not known here → did you mean stopped?',
+        'c.yaml:7:24: containers.c.failover.proof: has the unknown value "stoped" → did you mean stopped?',
       ]);
       return true;
     },
@@ -40,7 +40,7 @@ const CASES: readonly [string, string, RegExp][] = [
   [
     'a duplicate name',
     `${ONE}  dns:\n    vmid: 102\n    checks: [{ ping: a }]\n`,
-    /^13:3 {2}containers\.dns {2}is given twice \(first in line 10\) {2}keep one/,
+    /^13:3 {2}containers\.dns {2}is defined twice \(first on line 10\) {2}keep one/,
   ],
   [
     'a duplicate vmid',
@@ -90,17 +90,17 @@ const CASES: readonly [string, string, RegExp][] = [
   [
     'an unknown key unlike any other',
     'xyzzy: 3\n',
-    /^9:1 {2}xyzzy {2}is an unknown key {2}known here: cluster, api,/,
+    /^9:1 {2}xyzzy {2}is an unknown key {2}valid keys are cluster, api,/,
   ],
   [
     'a key that belongs elsewhere',
     `${ONE}    failover: { standby: true }\n`,
-    /^13:17 .*standby {2}is an unknown key {2}write it beside failover/,
+    /^13:17 .*standby {2}is an unknown key {2}move it to the same level as failover/,
   ],
   [
     'a key that belongs to the whole inventory',
     `${ONE}    notify: { to: [] }\n`,
-    /^13:5 .*notify {2}is an unknown key {2}write it at the top level/,
+    /^13:5 .*notify {2}is an unknown key {2}move it to the top level/,
   ],
   [
     'same-vmid without a shell',
@@ -112,12 +112,12 @@ const CASES: readonly [string, string, RegExp][] = [
   [
     'a duration out of bounds',
     `${ONE}    interval: 0s\n    failover: { verify: 7d }\n`,
-    /^13:15 .*interval {2}is too short {2}at least 1 s[^]*verify {2}is too long {2}at most 1 h/,
+    /^13:15 .*interval {2}is too short {2}set at least 1 s[^]*verify {2}is too long {2}set at most 1 h/,
   ],
   [
     'a timeout over a minute',
     'containers:\n  web: { vmid: 101, checks: [{ ping: a, timeout: 61s }] }\n',
-    /^10:50 .*timeout {2}is too long {2}at most 1 min/,
+    /^10:50 .*timeout {2}is too long {2}set at most 1 min/,
   ],
   [
     'a guest without checks',
@@ -128,17 +128,17 @@ const CASES: readonly [string, string, RegExp][] = [
   [
     'an unknown cluster',
     `${ONE}    nodes: [hom/pve2]\n`,
-    /^13:13 {2}containers\.dns\.nodes\[0\] {2}the cluster hom is not in the inventory {2}did you mean home\/pve2\?/,
+    /^13:13 {2}containers\.dns\.nodes\[0\] {2}cluster hom is not in the inventory {2}did you mean home\/pve2\?/,
   ],
   [
     'a node name in a different case',
     `nodes: { PVE2: }\n${ONE}`,
-    /^8:11 {2}defaults\.nodes\[0\] {2}no node is called pve2 {2}did you mean PVE2\?/,
+    /^8:11 {2}defaults\.nodes\[0\] {2}there is no node named pve2 {2}did you mean PVE2\?/,
   ],
   [
     'a duplicate node',
     `${ONE}    nodes: [pve2, home/pve2]\n`,
-    /^13:19 .*nodes\[1\] {2}home\/pve2 is given twice/,
+    /^13:19 .*nodes\[1\] {2}home\/pve2 is listed twice/,
   ],
   [
     'a bad node name',
@@ -148,7 +148,7 @@ const CASES: readonly [string, string, RegExp][] = [
   [
     'a bad guest name',
     `containers:\n${container('Web_1', 101)}`,
-    /^10:3 {2}containers\.Web_1 {2}must be the name of a guest/,
+    /^10:3 {2}containers\.Web_1 {2}must be a guest name/,
   ],
   [
     'control characters in a name',
@@ -181,17 +181,17 @@ const CASES: readonly [string, string, RegExp][] = [
   [
     'an empty section',
     'containers:\n',
-    /^9:1 {2}containers {2}must be a mapping, but is empty {2}fill it in or remove/,
+    /^9:1 {2}containers {2}must be a mapping, but is empty {2}set a value, or remove/,
   ],
   [
     'a check without kind',
     'containers:\n  web: { vmid: 101, checks: [{ timeout: 3s }] }\n',
-    /^10:30 .*checks\[0\] {2}says no kind of check/,
+    /^10:30 .*checks\[0\] {2}has no check type/,
   ],
   [
     'a check with two kinds',
     'containers:\n  web: { vmid: 101, checks: [{ ping: a, tcp: "a:1" }] }\n',
-    /^10:30 .*checks\[0\] {2}holds more than one kind/,
+    /^10:30 .*checks\[0\] {2}has more than one check type/,
   ],
   ['a tcp check without port', ONE.replace('ping: a', 'tcp: 10.0.0.53'), /^12:21 .*tcp {2}is not host:port/],
   [
@@ -215,12 +215,12 @@ const CASES: readonly [string, string, RegExp][] = [
   [
     'a body with HEAD',
     ONE.replace('ping: a', 'http: { url: "http://a", method: HEAD, body: x }'),
-    /http\.body {2}can not be checked with method HEAD/,
+    /http\.body {2}cannot be checked with method HEAD/,
   ],
   [
     'bad parts of a dns check',
     ONE.replace('ping: a', 'dns: { server: "a b", name: "x..y", type: AXFR }'),
-    /type {2}is "AXFR", which is not known here/,
+    /type {2}has the unknown value "AXFR"/,
   ],
   [
     'a bad check on one line',
@@ -230,7 +230,7 @@ const CASES: readonly [string, string, RegExp][] = [
   [
     'a bad canary',
     'canaries: [ping:-f, "dns:10.0.0.1", 5, "http:http://u:p@a/"]\n',
-    /^9:12 {2}canaries\[0\] {2}is not a canary[^]*9:21 [^]*9:37 {2}canaries\[2\] {2}must be text or a mapping, but is a number[^]*canaries\[3\] {2}has credentials/,
+    /^9:12 {2}canaries\[0\] {2}is not a canary[^]*9:21 [^]*9:37 {2}canaries\[2\] {2}must be text or a mapping, but is a number[^]*canaries\[3\] {2}contains credentials/,
   ],
   [
     'an unknown fence',
@@ -248,19 +248,19 @@ const CASES: readonly [string, string, RegExp][] = [
     ],
     'an option that cuts the network, not power': [
       'agent: { name: fence_azure_arm, options: { network_fencing: 1 } }',
-      /options\.network_fencing {2}would cut the network, and leave the power on/,
+      /options\.network_fencing {2}would disconnect the network but leave the power on/,
     ],
     'an option that treats a missing switch as off': [
       'agent: { name: fence_apc, options: { missing_as_off: 1 } }',
-      /options\.missing_as_off {2}would take a wrong plug for one that is off/,
+      /options\.missing_as_off {2}would report a nonexistent plug as off/,
     ],
     'an option that names a program': [
       'agent: { name: fence_ipmilan, options: { ipmitool_path: /tmp/x } }',
-      /options\.ipmitool_path {2}names a program or a file/,
+      /options\.ipmitool_path {2}names a program or file/,
     ],
     'a password among the options': [
       'agent: { name: fence_ipmilan, options: { passwd: sesame } }',
-      /options\.passwd {2}is a secret {2}put it under password or secrets/,
+      /options\.passwd {2}is a secret {2}move it to password or secrets/,
     ],
     'an option with a line break': [
       'agent: { name: fence_ipmilan, options: { ip: "a\\naction=on" } }',
@@ -272,28 +272,28 @@ const CASES: readonly [string, string, RegExp][] = [
     ],
     'a controller without TLS': [
       'redfish: { url: "http://10.0.0.9", user: a, password: env:X }',
-      /redfish\.url {2}is not the address of a controller/,
+      /redfish\.url {2}is not the URL of a management controller/,
     ],
     'a program among the secrets': [
       'agent: { name: fence_ipmilan, secrets: { passwd_script: env:X } }',
-      /secrets\.passwd_script {2}names a program or a file, which an inventory may not {2}leave it out/,
+      /secrets\.passwd_script {2}names a program or file, which is not allowed in an inventory {2}remove the option/,
     ],
     'a literal password of a controller': [
       'redfish: { url: "https://10.0.0.9", user: a, password: sesame }',
-      /redfish\.password {2}holds a literal value/,
+      /redfish\.password {2}must be a reference to a secret, not a literal value/,
     ],
     'a plug by its URL': [
       'shelly: { host: "http://10.0.0.71/", gen: 2 }',
-      /shelly\.host {2}must be an address or a name/,
+      /shelly\.host {2}must be an address or host name/,
     ],
     'a Shelly without a generation': ['shelly: { host: 10.0.0.71 }', /shelly\.gen {2}is missing/],
     'a user of a Shelly that has only admin': [
       'shelly: { host: 10.0.0.71, gen: 2, user: me, password: env:X }',
-      /shelly\.user {2}has no user but admin/,
+      /shelly\.user {2}is always admin/,
     ],
     'the same plug twice under all': [
       'all: [{ tasmota: { host: 10.0.0.71 } }, { tasmota: { host: 10.0.0.71 } }]',
-      /all\[1\] {2}names the same switch twice/,
+      /all\[1\] {2}repeats an earlier fence device/,
     ],
     'a single device under all': ['all: [{ tasmota: { host: 10.0.0.71 } }]', /all {2}/],
     'a manual fence under all': [
@@ -302,10 +302,10 @@ const CASES: readonly [string, string, RegExp][] = [
     ],
     'two drivers in one entry': [
       'manual: {}, agent: { name: fence_apc }',
-      /must name one fence driver {2}give exactly one of http, shelly, tasmota, agent, redfish, all, /,
+      /must have exactly one fence driver {2}set one of http, shelly, tasmota, agent, redfish, all, /,
     ],
   }),
-  ['an empty fence entry', 'nodes: { pve1: { fence: [{}] } }\n', /fence\[0\] {2}must name one fence driver/],
+  ['an empty fence entry', 'nodes: { pve1: { fence: [{}] } }\n', /fence\[0\] {2}must have exactly one fence driver/],
   ['a bad MAC', `${ONE}    macs: ["00:11"]\n`, /^13:12 .*macs\[0\] {2}must be a MAC address/],
 ];
 
@@ -323,7 +323,7 @@ const API: readonly [string, string, RegExp][] = [
   [
     'a duplicate',
     '["https://Pve1", "https://pve1:8006/"]',
-    /^3:31 {2}api\.endpoints\[1\] {2}is already given in .*:3 /,
+    /^3:31 {2}api\.endpoints\[1\] {2}is already listed in .*:3 /,
   ],
   ['none', '[]', /^3:3 {2}api\.endpoints {2}must have at least 1 entries/],
 ];
@@ -346,8 +346,8 @@ test('tls takes exactly one method, and a fingerprint must be valid', (t) => {
   );
   assert.match(tls('{ fingerprint: [] }'), /api\.tls\.fingerprint {2}must have at least 1 /);
   assert.match(tls('{ fingerprint: 7 }'), /api\.tls\.fingerprint {2}must be text or a list, /);
-  assert.match(tls('{ ca: /etc/ca.pem, insecure: true }'), /^4:3 {2}api\.tls {2}says several ways/);
-  assert.match(tls('{ ca: ../ca.pem }'), /api\.tls\.ca {2}is outside of the inventory folder/);
+  assert.match(tls('{ ca: /etc/ca.pem, insecure: true }'), /^4:3 {2}api\.tls {2}has more than one verification method/);
+  assert.match(tls('{ ca: ../ca.pem }'), /api\.tls\.ca {2}is outside the inventory directory/);
 });
 
 test('each cluster is defined by exactly one file', (t) => {
@@ -361,21 +361,21 @@ test('each cluster is defined by exactly one file', (t) => {
     }),
   );
   assert.deepEqual(lines.length, 4);
-  assert.match(lines[0] ?? '', /^2:1 {2}api {2}of home is already defined in .*a\.yaml:2 /);
+  assert.match(lines[0] ?? '', /^2:1 {2}api {2}is already defined for cluster home in .*a\.yaml:2 /);
   assert.match(
     lines[1] ?? '',
-    /^1:10 {2}cluster {2}no file defines api for the cluster hone {2}did you mean home\?/,
+    /^1:10 {2}cluster {2}no file defines api for cluster hone {2}did you mean home\?/,
   );
   assert.match(
     lines[2] ?? '',
-    /^2:1 {2}canaries {2}belongs to the file that defines api of home {2}move it to .*a\.yaml/,
+    /^2:1 {2}canaries {2}belongs in the file that defines api for cluster home {2}move it to .*a\.yaml/,
   );
   assert.match(lines[3] ?? '', /^1:1 {2}cluster {2}is missing {2}add cluster: NAME/);
 });
 
 test('an endpoint cannot belong to two clusters', (t) => {
   const dir = folder(t, { 'a.yaml': HEAD, 'b.yaml': HEAD.replace('cluster: home', 'cluster: other') });
-  assert.match(linesIn(dir).join('\n'), /^3:15 {2}api\.endpoints\[0\] {2}is already given in .*a\.yaml:3/);
+  assert.match(linesIn(dir).join('\n'), /^3:15 {2}api\.endpoints\[0\] {2}is already listed in .*a\.yaml:3/);
 });
 
 test('names must be unique across files, and limits and global hooks must agree', (t) => {
@@ -397,7 +397,7 @@ test('names must be unique across files, and limits and global hooks must agree'
 test('an invalid default is reported once, however many guests inherit it', (t) => {
   const text = `${HEAD}  hooks: { after: [hooks/none] }\ncontainers:\n${container('a', 101)}${container('b', 102)}`;
   assert.deepEqual(linesOf(t, text), [
-    '9:20  defaults.hooks.after[0]  does not exist  paths are relative to the inventory folder',
+    '9:20  defaults.hooks.after[0]  does not exist  use a path relative to the inventory directory',
   ]);
 });
 
@@ -425,7 +425,7 @@ test('a literal password of a fence is refused too', (t) => {
   assert.equal(lines.length, 1);
   assert.match(
     lines[0] ?? '',
-    /password {2}holds a literal value .* {2}put the secret into a file or an environment variable/,
+    /password {2}must be a reference to a secret, not a literal value {2}move the secret to a file or an environment variable/,
   );
   assert.doesNotMatch(lines[0] ?? '', /sesame/);
 });
@@ -462,7 +462,7 @@ test('a possible secret is never printed, even as a key or an invalid value', (t
     const all = linesOf(t, text).join('\n');
     assert.match(
       all,
-      /looks like an API token's secret|is an unknown key|must be a cluster name|not known here/,
+      /looks like an API token's secret|is an unknown key|must be a cluster name|unknown value/,
     );
     assert.doesNotMatch(all, /89ab/);
   }
@@ -471,9 +471,9 @@ test('a possible secret is never printed, even as a key or an invalid value', (t
 test('a secret reference must be env:NAME or file:PATH', (t) => {
   const token = (text: string): string =>
     linesOf(t, HEAD.replace('env:PROXWARDEN_HOME_TOKEN', text)).join('\n');
-  assert.match(token('file:../home.token'), /^4:10 {2}api\.token {2}is outside of the inventory folder/);
-  assert.match(token('"file:"'), /^4:10 {2}api\.token {2}names no file/);
-  assert.match(token('env:1X'), /is not a variable's name/);
+  assert.match(token('file:../home.token'), /^4:10 {2}api\.token {2}is outside the inventory directory/);
+  assert.match(token('"file:"'), /^4:10 {2}api\.token {2}has no path/);
+  assert.match(token('env:1X'), /is not a valid variable name/);
   assert.match(token('12345'), /must be text, but is a number/);
 });
 
@@ -481,10 +481,10 @@ test('api needs either a token or a user with a password, and never a literal se
   const api = (text: string): string[] =>
     linesOf(t, HEAD.replace('  token: env:PROXWARDEN_HOME_TOKEN\n', text));
   assert.deepEqual(api('  token: env:T\n  user: a@pve\n  password: env:P\n'), [
-    '5:3  api.user  stands beside api.token  keep the token, or user and password',
+    '5:3  api.user  cannot be combined with api.token  keep either token, or user and password',
   ]);
   assert.deepEqual(api('  password: env:P\n  token: env:T\n'), [
-    '4:3  api.password  stands beside api.token  keep the token, or user and password',
+    '4:3  api.password  cannot be combined with api.token  keep either token, or user and password',
   ]);
   assert.deepEqual(api(''), [
     '2:1  api.token  is missing  add token: env:NAME or file:PATH (or user and password)',
@@ -494,11 +494,11 @@ test('api needs either a token or a user with a password, and never a literal se
   ]);
   assert.deepEqual(api('  password: env:P\n'), ['2:1  api.user  is missing  add user: USER@REALM']);
   assert.deepEqual(api('  user: a@pve\n  password: hunter2\n'), [
-    '5:13  api.password  holds a literal value where only a reference to a secret may be  put the secret into a file or an environment variable, and write file:/PATH or env:NAME',
+    '5:13  api.password  must be a reference to a secret, not a literal value  move the secret to a file or an environment variable, and write file:/PATH or env:NAME',
   ]);
   for (const user of ['a', 'a@pve!cli', 'a@', '"a b@pve"'])
     assert.deepEqual(api(`  user: ${user}\n  password: env:P\n`), [
-      '4:9  api.user  must be a user with its realm, without the name of a token  for example proxwarden@pve',
+      '4:9  api.user  must be user@realm, without a token name  for example proxwarden@pve',
     ]);
 });
 
@@ -511,12 +511,12 @@ test('a keepApart group must name existing guests and be defined once', (t) => {
   );
   assert.match(
     lines[0] ?? '',
-    /^9:26 {2}keepApart\.dns\[1\] {2}nothing in the inventory is called dsn2 {2}did you mean dns2\?/,
+    /^9:26 {2}keepApart\.dns\[1\] {2}the inventory has no guest named dsn2 {2}did you mean dns2\?/,
   );
   assert.match(lines[1] ?? '', /keepApart\.one /);
   assert.match(
     lines[2] ?? '',
-    /^1:14 {2}keepApart\.dns {2}is already given in .*a\.yaml:9 {2}one list per group/,
+    /^1:14 {2}keepApart\.dns {2}is already defined in .*a\.yaml:9 {2}define each group once/,
   );
   assert.equal(lines.length, 3);
 });
@@ -531,8 +531,8 @@ test('needs must name existing guests without a cycle, and each problem is repor
     }),
   );
   assert.deepEqual(lines, [
-    '17:20  containers.db.needs[1]  nothing in the inventory is called bd  did you mean db?',
-    '21:13  containers.own.needs[0]  is the guest itself  take own out',
-    '6:13  containers.files.needs[0]  goes in a circle: app needs db needs files needs app  take one of them out, so that another can start first',
+    '17:20  containers.db.needs[1]  the inventory has no guest named bd  did you mean db?',
+    '21:13  containers.own.needs[0]  refers to the guest itself  remove own',
+    '6:13  containers.files.needs[0]  is a circular dependency (app needs db needs files needs app)  remove one of these dependencies',
   ]);
 });

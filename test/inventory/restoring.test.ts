@@ -51,7 +51,7 @@ const WRONG: readonly (readonly [string, string, RegExp])[] = [
   [
     'a map without the root disk',
     failover('restoreStorage: { mp0: big }'),
-    /names no storage for the root disk {2}add rootfs/,
+    /has no storage for the root disk {2}add rootfs/,
   ],
   ['an invalid mount point key', failover('restoreStorage: { rootfs: a1, mp: big }'), /restoreStorage/],
   [
@@ -67,7 +67,7 @@ const WRONG: readonly (readonly [string, string, RegExp])[] = [
   [
     'orphans: reboot for the whole cluster',
     `${HEAD}orphans: reboot\ncontainers:\n${container('dns', 101)}`,
-    /orphans {2}reboot is said of a single node {2}write it under nodes/,
+    /orphans {2}reboot can only be set per node {2}write it under nodes/,
   ],
   ['an unknown restoreVia', failover('restoreVia: shel'), /did you mean shell\?/],
   [
@@ -78,7 +78,7 @@ const WRONG: readonly (readonly [string, string, RegExp])[] = [
   [
     'an SSH key in the file itself',
     failover('auto: true', 'shell: { ssh: { key: "BEGIN KEY" } }\n'),
-    /must be file: and an absolute path/,
+    /must be file:PATH with an absolute path/,
   ],
   [
     'a user with an option in it',

@@ -61,7 +61,7 @@ test('a file that others can read is refused with the command that fixes it', (t
   for (const mode of [0o640, 0o604, 0o644, 0o610, 0o602, 0o777]) {
     const path = secretFile(t, 'file-secret', mode);
     const text = refusal(() => readSecret({ kind: 'file', path }, {}));
-    assert.ok(text.endsWith(`| chmod 600 ${path}`), text);
+    assert.ok(text.endsWith(`| run \`chmod 600 ${path}\``), text);
     assert.doesNotMatch(text, /file-secret/);
   }
   assert.equal(readSecret({ kind: 'file', path: secretFile(t, 'file-secret', 0o400) }, {}), 'file-secret');

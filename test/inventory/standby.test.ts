@@ -30,12 +30,12 @@ test('the default standby does not apply with standby: off, other nodes, same-vm
 
 test('an impossible standby setting is reported at its location', (t) => {
   const wrong: readonly (readonly [own: string, message: RegExp])[] = [
-    ['standby: { node: pve9 }', /standby\.node {2}no failover goes to pve9 {2}add it to nodes, or name one/],
+    ['standby: { node: pve9 }', /standby\.node {2}pve9 is not a target node of this guest {2}add it to nodes, or use one/],
     [
       'standby: { node: pve2 }\n    failover: { identity: same-vmid }',
-      /there is no standby with identity: same-vmid.*write standby: off/,
+      /cannot be combined with identity: same-vmid.*write standby: off/,
     ],
-    ['standby: true', /standby {2}is neither off nor a place {2}write standby: \{ node: pve2 \}/],
+    ['standby: true', /standby {2}must be off or a mapping {2}write standby: \{ node: pve2 \}/],
   ];
   for (const [own, message] of wrong) {
     const text = `${HEAD}${SHELL}containers:\n${container('dns', 101, `    ${own}\n`)}`;

@@ -118,7 +118,7 @@ test('mend with a node name restores its network and its API', { timeout }, asyn
   const { lab, dir } = await start(t);
   const client = await connectLab(dir);
   await client.perform('cut', 'pve1');
-  assert.match(await client.perform('mend', 'pve1'), /on the network again/);
+  assert.match(await client.perform('mend', 'pve1'), /reconnected to the network/);
   assert.deepEqual(lab.calls, ['cut pve1', 'mend-network pve1', 'unhang pve1']);
 });
 
@@ -128,9 +128,9 @@ test('revive of a node that was never off explains how to recover it', { timeout
   await client.perform('cut', 'pve1');
   assert.match(
     await client.perform('revive', 'pve1'),
-    /never off, only cut off the network: `lab mend pve1`/,
+    /powered on, but disconnected from the network; run `lab mend pve1`/,
   );
-  assert.match(await client.perform('revive', 'pve2'), /^pve2 is on already$/);
+  assert.match(await client.perform('revive', 'pve2'), /^pve2 is already powered on$/);
   assert.deepEqual(lab.calls, ['cut pve1']);
 });
 
@@ -141,12 +141,12 @@ test(
     const { lab, dir } = await start(t);
     const client = await connectLab(dir);
     for (const [verb, name, kind, hint] of [
-      ['kill', 'pve9', 'node', 'Its nodes are pve1, pve2.'],
-      ['break', 'pve1', 'container', 'Its containers are dns, web.'],
-      ['unmount', 'nas@pve9', 'node', 'Its nodes are pve1, pve2.'],
-      ['spoil', 'nas:x', 'backup', 'Its backups are pbs:backup/ct/101/2026-11-22T20:16:47Z.'],
-      ['fill', 'tape', 'storage', 'Its storages are local, nas.'],
-      ['start-by-hand', '999', 'container', 'Its containers are dns, web.'],
+      ['kill', 'pve9', 'node', 'use one of pve1, pve2'],
+      ['break', 'pve1', 'guest', 'use one of dns, web'],
+      ['unmount', 'nas@pve9', 'node', 'use one of pve1, pve2'],
+      ['spoil', 'nas:x', 'backup', 'use one of pbs:backup/ct/101/2026-11-22T20:16:47Z'],
+      ['fill', 'tape', 'storage', 'use one of local, nas'],
+      ['start-by-hand', '999', 'guest', 'use one of dns, web'],
     ] as const) {
       await assert.rejects(client.perform(verb, name), (error) => {
         assert.ok(error instanceof InputError);
@@ -165,7 +165,7 @@ test('start refuses a hostname that several copies share', { timeout }, async (t
   await assert.rejects(client.perform('start-by-hand', 'dns'), {
     name: 'InputError',
     message: 'there are 2 copies of dns',
-    hint: 'Say which: 101@pve1, 1000101@pve2.',
+    hint: 'use one of 101@pve1, 1000101@pve2',
   });
   await client.perform('start-by-hand', 'dns@pve2');
   assert.deepEqual(lab.calls, ['start 1000101']);
@@ -176,9 +176,9 @@ test('the QDevice can be killed and restored, and fill is refused for it', { tim
   const client = await connectLab(dir);
   await assert.rejects(client.perform('kill', 'qdevice'), /the lab has no node qdevice/);
   lab.qdevice = 'votes';
-  assert.match(await client.perform('kill', 'qdevice'), /its vote with it/);
-  assert.match(await client.perform('mend', 'qdevice'), /is back/);
-  await assert.rejects(client.perform('fill', 'qdevice'), /`lab fill` is not for the QDevice/);
+  assert.match(await client.perform('kill', 'qdevice'), /no longer votes/);
+  assert.match(await client.perform('mend', 'qdevice'), /is up, and will vote/);
+  await assert.rejects(client.perform('fill', 'qdevice'), /`lab fill` does not apply to the QDevice/);
   assert.deepEqual(lab.calls, ['qdevice away', 'qdevice votes']);
 });
 

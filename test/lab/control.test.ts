@@ -216,7 +216,7 @@ test(
     const running = await start(t);
     const { lab, dir, ports } = running;
     const client = await connectLab(dir);
-    assert.equal(await client.perform('stop-by-hand', 'web'), 'CT 102 was stopped by hand');
+    assert.equal(await client.perform('stop-by-hand', 'web'), 'CT 102 was stopped manually');
     await until(running, () => lab.running().length === 4);
     assert.equal(await tcp(ports['web'] ?? 0), 'ECONNREFUSED');
     await client.perform('start-by-hand', '102');

@@ -53,7 +53,7 @@ test('a missing inventory directory is an input error', async (t) => {
   const dir = await temporaryFolder(t);
   await assert.rejects(createLabDirectory(join(dir, 'nothing')), {
     name: 'InputError',
-    message: `the inventory folder ${join(dir, 'nothing')} does not exist`,
+    message: `the inventory directory ${join(dir, 'nothing')} does not exist`,
   });
   await writeFile(join(dir, 'file'), '');
   await assert.rejects(createLabDirectory(join(dir, 'file')), InputError);
@@ -69,7 +69,7 @@ test('a second lab is refused while the first one runs', async (t) => {
   await assert.rejects(refuseSecondLab(dir), LockedError);
   await assert.rejects(claimRunFile(dir, { ...first, token: 'second' }), (error) => {
     assert.ok(error instanceof LockedError);
-    assert.match(error.message, new RegExp(`already \\(process ${process.pid}\\)`));
+    assert.match(error.message, new RegExp(`already running for .* \\(process ${process.pid}\\)`));
     return true;
   });
   assert.deepEqual(await readRunFile(dir), first);

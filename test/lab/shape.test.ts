@@ -46,7 +46,7 @@ test('flags select the topology; a QDevice and stand-alone nodes imply two nodes
   assert.equal(describeTopology({ ...DEFAULT_TOPOLOGY, nodes: 2, qdevice: true }), 'two nodes and a QDevice');
   for (const wrong of [{ nodes: 1 }, { nodes: 9 }, { nodes: 2.5 }, { nodes: 3, qdevice: true }])
     assert.throws(() => typed(wrong), InputError);
-  assert.throws(() => typed({ standalone: true, qdevice: true }), /stand-alone nodes have none/);
+  assert.throws(() => typed({ standalone: true, qdevice: true }), /stand-alone nodes cannot have a QDevice/);
 });
 
 test('each topology has a valid inventory that matches its worlds and records its flags', async (t) => {
@@ -85,7 +85,7 @@ test('another topology gets an inventory beside the existing one, unless a direc
     labSettingsFor(dir, { portBase: undefined, shape, fixed }, '.');
   const two = { ...DEFAULT_TOPOLOGY, nodes: 2 };
   assert.deepEqual(ground(null).shape, DEFAULT_TOPOLOGY);
-  assert.throws(() => ground(two, true), /was made by `proxwarden lab up`$/);
+  assert.throws(() => ground(two, true), /was created by `proxwarden lab up`$/);
   const beside = ground(two);
   assert.deepEqual([beside.dir, beside.shape], [`${dir}-nodes-2`, two]);
   assert.deepEqual(ground(two), beside);

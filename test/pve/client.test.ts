@@ -67,7 +67,7 @@ test('when no endpoint responds, the error names each with its reason', async ()
   const error = await failure(api.version());
   assert.equal(
     error.message,
-    `reading the version: no endpoint of cluster home answers — cannot reach ${one} of cluster home: connection refused; cannot reach ${two} of cluster home: connection refused`,
+    `reading the version: no endpoint of cluster home responds — cannot reach ${one} of cluster home: connection refused; cannot reach ${two} of cluster home: connection refused`,
   );
   assert.equal(error.outcome, 'not-sent');
   await api.close();
@@ -125,7 +125,7 @@ test('a vzdump that returns "OK" instead of a UPID is an error', async (t) => {
   const api = client([server.endpoint]);
   t.after(() => api.close());
   const error = await failure(api.vzdump('pve1', { vmid: 102, storage: 'nas', mode: 'stop', notes: '' }));
-  assert.equal(error.message, 'vzdump of CT 102 asked of pve1 made no backup: it is not on that node');
+  assert.equal(error.message, 'vzdump of CT 102 on pve1 created no backup, because the guest is not on that node');
   assert.equal(error.outcome, 'refused');
 });
 
@@ -295,7 +295,7 @@ test('guestDetail has no status if the node does not respond, and fails for a mi
   const error = await failure(api.guestDetail('pve1', 101));
   assert.match(
     error.message,
-    /^reading the configuration of CT 101 on pve1: there is no container 101 on pve1 \(Configuration file /,
+    /^reading the configuration of CT 101 on pve1: there is no CT 101 on pve1 \(Configuration file /,
   );
 });
 
@@ -362,7 +362,7 @@ test('endpointView describes a cluster member, a stand-alone node, a rejected to
   assert.deepEqual([refused.ok, refused.failure], [false, 'auth']);
   assert.match(
     refused.error ?? '',
-    /^the API of cluster home refuses the token \(Authentication failed!\): check that proxwarden@pve!cli exists/,
+    /^the API of cluster home rejects the token \(Authentication failed!\); check that proxwarden@pve!cli exists/,
   );
   const gone = await api.endpointView(dead);
   assert.deepEqual([gone.ok, gone.failure, gone.quorate, gone.online], [false, 'network', false, []]);
@@ -428,7 +428,7 @@ test('the error for a 400 names the invalid parameters', async (t) => {
   const error = await failure(api.taskStatus(UPID));
   assert.match(
     error.message,
-    /the node does not know that task \(Parameter verification failed: upid: no such task\)/,
+    /the node has no such task \(Parameter verification failed: upid: no such task\)/,
   );
 });
 
@@ -444,7 +444,7 @@ test('a vmid in use can be distinguished from other errors', async (t) => {
   assert(isAlreadyExists(error));
   assert.equal(
     error.message,
-    "restore of CT 201 on pve1: vmid 201 is taken: its configuration is on pve1 (CT 201 already exists on node 'pve1')",
+    "restore of CT 201 on pve1: vmid 201 is already in use on pve1 (CT 201 already exists on node 'pve1')",
   );
 });
 
@@ -498,7 +498,7 @@ test('an aborted call reports whether it may have been sent', async (t) => {
   const error = await failure(api.start('pve1', 101, { signal: controller.signal }));
   assert.deepEqual(
     [error.outcome, error.message],
-    ['unknown', 'start of CT 101 on pve1: given up (SIGTERM)'],
+    ['unknown', 'start of CT 101 on pve1: aborted (SIGTERM)'],
   );
   const second = await failure(api.version({ signal: controller.signal }));
   assert.equal(second.outcome, 'not-sent');

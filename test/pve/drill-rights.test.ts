@@ -17,7 +17,7 @@ function said(raw: string): string {
 }
 
 test('only a token that lacks the privileges for test restores gets the command that grants them', () => {
-  const line = /`proxwarden init --rights` gives it what it needs for copies/;
+  const line = /`proxwarden init --rights` to grant the privileges for test restores/;
   assert.match(said("Permission check failed (pool 'proxwarden-drill' does not exist)"), line);
   assert.match(said('Permission check failed (/vms/999000101, VM.Config.Network)'), line);
   assert.match(said('Permission check failed (/vms/999000101, VM.GuestAgent.Unrestricted)'), line);

@@ -76,7 +76,7 @@ test('the ERROR line gives the reason for "job errors"', async () => {
   const error = await failure(waitForTask(api, UPID, { clock: jumpingClock(), limitMs: 60_000 }));
   assert.equal(
     error.message,
-    "vzdump of CT 101 on pve1 failed: there is no guest 999 on that node (Backup of VM 999 failed - unable to find VM '999')",
+    "vzdump of guest 101 on pve1 failed: there is no guest 999 on that node (Backup of VM 999 failed - unable to find VM '999')",
   );
   assert.equal(error.outcome, 'refused');
 });
@@ -97,7 +97,7 @@ test('a task that failed without a log names its exit status', async () => {
   const error = await failure(waitForTask(api, UPID, { clock: jumpingClock(), limitMs: 60_000 }));
   assert.match(
     error.message,
-    /^vzdump of CT 101 on pve1 failed: it is locked: .* \(CT is locked \(backup\)\) — .*`pct unlock 101`/,
+    /^vzdump of guest 101 on pve1 failed: the guest is locked by .* \(CT is locked \(backup\)\) — .*`pct unlock 101`/,
   );
 });
 
@@ -107,11 +107,11 @@ test('a task whose worker died has an unknown outcome', async () => {
   ]);
   const error = await failure(waitForTask(api, UPID, { clock: jumpingClock(), limitMs: 60_000 }));
   assert.equal(error.outcome, 'unknown');
-  assert.match(error.message, /another backup runs on that node \(can't acquire lock/);
+  assert.match(error.message, /another backup is running on the node \(can't acquire lock/);
   const silent = fakeApi(0, 'unexpected status', ['INFO: creating archive']).api;
   const killed = await failure(waitForTask(silent, UPID, { clock: jumpingClock(), limitMs: 60_000 }));
   assert.equal(killed.outcome, 'unknown');
-  assert.match(killed.message, /its worker died or was killed — INFO: creating archive$/);
+  assert.match(killed.message, /its worker crashed or was killed \(last log line: INFO: creating archive\)$/);
 });
 
 test('the wait continues if the node briefly does not respond', async () => {
@@ -128,7 +128,7 @@ test('the wait ends with an unknown outcome if the node does not respond for a m
   const { api } = fakeApi(20, 'OK', [], (poll) => (poll > 3 ? silence() : null));
   const error = await failure(waitForTask(api, UPID, { clock, limitMs: 3_600_000 }));
   assert.equal(error.outcome, 'unknown');
-  assert.match(error.message, /nothing was heard of it for 6\d s \(connection refused\)/);
+  assert.match(error.message, /no response from its node for 6\d s \(connection refused\)/);
   assert(clock.now() - start < 70_000);
 });
 
@@ -148,7 +148,7 @@ test('the limit ends the wait, not the task', async () => {
   const clock = jumpingClock();
   const start = clock.now();
   const error = await failure(waitForTask(fakeApi(Infinity, '').api, UPID, { clock, limitMs: 30_000 }));
-  assert.match(error.message, /has not ended within 30 s/);
+  assert.match(error.message, /did not finish within 30 s/);
   assert.equal(error.outcome, 'unknown');
   assert.equal(clock.now() - start, 30_000);
 });
@@ -161,7 +161,7 @@ test('an aborted wait reports the reason', async () => {
     signal: controller.signal,
     onProgress: ({ elapsedMs }) => elapsedMs > 1000 && controller.abort(new Error('SIGTERM')),
   });
-  assert.match((await failure(wait)).message, /no longer waited for \(SIGTERM\)/);
+  assert.match((await failure(wait)).message, /stopped waiting for .* \(SIGTERM\)/);
 });
 
 test('a failing log does not end the wait', async () => {
@@ -214,7 +214,7 @@ const failed = (code: number): string =>
 const causes: readonly (readonly [string, RegExp, readonly string[]])[] = [
   [
     'the share is not writable',
-    /: the backup storage does not let .* \(tar: \/mnt\/pve\/nas\/dump\/x\.tmp: Cannot open: Permission denied\) — `tmpdir/,
+    /: the container’s root user cannot write .* \(tar: \/mnt\/pve\/nas\/dump\/x\.tmp: Cannot open: Permission denied\) — set `tmpdir/,
     [
       'INFO: tar: /mnt/pve/nas/dump/x.tmp: Cannot open: Permission denied',
       'INFO: tar: Error is not recoverable: exiting now',
@@ -238,7 +238,7 @@ const causes: readonly (readonly [string, RegExp, readonly string[]])[] = [
   ],
   [
     'ids that the node does not delegate',
-    /does not let containers use the ids .*uid range \[1000-1001\).* — take the lines of \/etc\/subuid/,
+    /does not allow the IDs .*uid range \[1000-1001\).* — copy the entries in \/etc\/subuid/,
     [
       'newuidmap failed to write mapping "newuidmap: uid range [1000-1001) -> [1000-1001) not allowed"',
       `TASK ERROR: unable to restore CT 101 - ${failed(1)}`,
@@ -246,7 +246,7 @@ const causes: readonly (readonly [string, RegExp, readonly string[]])[] = [
   ],
   [
     'ids outside the container’s map',
-    /files of uid 70000 and gid 70000.*Cannot change ownership/,
+    /files with uid 70000 and gid 70000.*Cannot change ownership/,
     [
       'tar: ./srv/media: Cannot change ownership to uid 70000, gid 70000: Invalid argument',
       'tar: Exiting with failure status due to previous errors',

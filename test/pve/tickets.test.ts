@@ -116,7 +116,7 @@ test('concurrent calls get the ticket from another endpoint without a long wait 
   );
   assert.match(
     views[0]?.error ?? '',
-    /^reading the cluster status: login as proxwarden@pve: https:\/\/10\.88\.0\.1 of cluster home gave no ticket within 4 s$/,
+    /^reading the cluster status: login as proxwarden@pve: https:\/\/10\.88\.0\.1 of cluster home returned no ticket within 4 s$/,
   );
   assert.equal(views[0]?.failure, 'network');
   assert(clock.now() - begun <= 4_001, `${clock.now() - begun} ms`);
@@ -201,7 +201,7 @@ test('a new ticket that is also rejected is reported without another attempt', a
   assert.equal(error.status, 401);
   assert.match(
     error.message,
-    /^the API of cluster home refuses the ticket of proxwarden@pve \(Authentication failed!\)/,
+    /^the API of cluster home rejects the ticket of proxwarden@pve \(Authentication failed!\)/,
   );
   assert.equal(lab.logins().length, 2);
 });
@@ -226,7 +226,7 @@ test('a wrong password gives the same error for all endpoints, and is not retrie
   assert.equal(new Set(views.map((view) => view.error)).size, 1);
   assert.equal(
     sentence,
-    'the API of cluster home refuses the password of proxwarden@pve (authentication failure): check that the user exists in that realm, is not expired or disabled, and that the password is the one given',
+    'the API of cluster home rejects the password of proxwarden@pve (authentication failure); check that the user exists in that realm, is not expired or disabled, and that the password is correct',
   );
   assert.deepEqual(new Set(views.map((view) => view.failure)), new Set(['auth']));
   const tries = lab.logins().length;
@@ -246,9 +246,9 @@ test('a user with a second factor is refused with advice to use a token', async 
   const error = await failed(stage, stage.api.version());
   assert.equal(
     error.message,
-    'user proxwarden@pve of cluster home logs in with a second factor (TFA), which nobody is there to give',
+    'user proxwarden@pve of cluster home requires a second factor (TFA), which cannot be entered in an unattended run',
   );
-  assert.match(error.hint ?? '', /^use an API token: pveum user token add proxwarden@pve/);
+  assert.match(error.hint ?? '', /^create an API token with `pveum user token add proxwarden@pve/);
   assert.deepEqual(stage.lab.logins(), ['pve1 password']);
 });
 
