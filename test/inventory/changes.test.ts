@@ -60,7 +60,7 @@ test('lists guests that lose protection first, with every changed setting', (t) 
     'changes | dns | stays protected automatically, with changed settings | failureThreshold: 3 → 5 | nodes: pve2 → pve3, pve2',
     'gains | new | new, will be protected automatically',
   ]);
-  assert.equal(changesSummary(list), '2 lose protection, 1 gains it, 1 keeps it with other settings');
+  assert.equal(changesSummary(list), '2 lose protection, 1 gains protection, 1 has changed settings');
 });
 
 test('groups identical changes, and lists weakened protection first', (t) => {
@@ -81,9 +81,9 @@ test('groups identical changes, and lists weakened protection first', (t) => {
     protectionChanges({ inventory: a, programs: {} }, { inventory: b, programs: {} }),
   );
   assert.deepEqual(lines, [
-    '9 gain it, 2 keep it with other settings',
+    '9 gain protection, 2 have changed settings',
     'weaker: web stays protected manually, with changed settings',
-    '  LOOK: proof: offline-accepted risks split-brain, because an unreachable node may still run the original',
+    '  REVIEW: proof: offline-accepted risks split-brain, because an unreachable node may still run the original',
     '  failover.proof: stopped → offline-accepted',
     'old stays monitored only, with changed settings',
     '  failover.auto: false → true',

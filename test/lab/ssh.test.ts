@@ -86,7 +86,7 @@ test('the lab’s ssh is root on the nodes, and passes other hosts to the system
   const refused = await ask('pve2', { kind: 'unlock', vmid: 105 });
   assert.deepEqual(refused, {
     kind: 'not-sent',
-    why: 'pve2 has no config of guest 105',
+    why: 'pve2 has no config for guest 105',
   });
 
   lab.lab.kill('pve1');

@@ -38,7 +38,7 @@ test('the lock of a killed backup is removed, so the VM can be stopped', async (
   await bench.data('pve1', 'POST', '/nodes/pve1/vzdump', { vmid: 201, storage: 'nas' });
   await bench.clock.advance(10_000);
   const unlock: Quick = { kind: 'unlock', vmid: 201 };
-  assert.equal(await ordered(bench, 'pve1', unlock), 'a backup runs on pve1');
+  assert.equal(await ordered(bench, 'pve1', unlock), 'a backup is running on pve1');
   bench.lab.killWorker('vzdump', 201);
   assert.equal(await ordered(bench, 'pve1', unlock), '');
   assert.equal((await bench.task('pve1', 'POST', `${VM}/status/stop`)).exitstatus, 'OK');
@@ -50,14 +50,14 @@ test('the leftover of an interrupted restore is deleted with its disks, but a co
   await bench.data('pve2', 'POST', '/nodes/pve2/qemu', { vmid: 1201, archive, storage: 'local' });
   await bench.clock.advance(5_000);
   const discard: Quick = { kind: 'discard-restore', vmid: 1201 };
-  assert.match(await ordered(bench, 'pve2', discard), /the restore of VM 1201 is still at work/);
+  assert.match(await ordered(bench, 'pve2', discard), /the restore of VM 1201 is still running/);
   bench.lab.killWorker('qmrestore', 1201);
   assert.equal(bench.lab.volumes('pve2', 1201).length, 1);
   assert.equal(await ordered(bench, 'pve2', discard), '');
   assert.deepEqual(bench.lab.volumes('pve2', 1201), []);
   assert.match(
     await ordered(bench, 'pve1', { ...discard, vmid: 201 }),
-    /is more than what a restore has left/,
+    /is not a partial restore/,
   );
 });
 

@@ -290,7 +290,7 @@ const KNOWN_ERRORS: readonly Entry[] = [
  * the subject that failed, which supplies the vmid for suggested commands.
  */
 export function explainPveError(serverText: string, about: string): string {
-  const [, kindLabel, vmid = 'VMID'] = /(CT|VM) (\d+)/.exec(about) ?? [];
+  const [, kindLabel, vmid = 'VMID'] = /(CT|VM|guest) (\d+)/.exec(about) ?? [];
   for (const [pattern, meaning, advice] of KNOWN_ERRORS) {
     const match = pattern.exec(serverText);
     if (match === null) continue;
