@@ -261,7 +261,10 @@ test('the schema check detects invalid requests', () => {
     [find('DELETE', '/nodes/pve1/lxc/101', 'purge=1'), /^a DELETE with a body is refused$/],
     [find('GET', '/nodes/pve%201/lxc'), /^node: "pve 1" is not a valid pve-node$/],
     [find('PUT', '/nodes/pve1/lxc/101/config', { tags: 'a;ü' }), /^tags: .* is not a valid pve-tag-list$/],
-    [find('PUT', '/nodes/pve1/lxc/101/config', { delete: 'tags,-' }), /^delete: .* is not a valid pve-configid-list$/],
+    [
+      find('PUT', '/nodes/pve1/lxc/101/config', { delete: 'tags,-' }),
+      /^delete: .* is not a valid pve-configid-list$/,
+    ],
     [find('POST', '/nodes/pve1/lxc', { ...lxc, net0: 'name=eth0,mtu=1' }), /^net0: mtu: 1 is out of range$/],
     [find('POST', '/nodes/pve1/lxc', { ...lxc, net0: 'bridge=vmbr0' }), /^net0: name is missing$/],
     [

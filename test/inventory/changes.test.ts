@@ -109,7 +109,9 @@ test('flags changes that reduce safety, send the token elsewhere or run a new pr
     'the token will be sent to https://evil.example:8006',
     'tls.insecure lets a man in the middle read the token',
   ]);
-  assert.deepEqual(risks['program hooks/check'], ['the program will run on the ProxWarden host with ProxWarden’s privileges; review it']);
+  assert.deepEqual(risks['program hooks/check'], [
+    'the program will run on the ProxWarden host with ProxWarden’s privileges; review it',
+  ]);
   assert.deepEqual(
     risks['web']?.map((risk) => /^(the vmid changed|[\w.]+)/.exec(risk)?.[0]),
     ['proof', 'returnRisk', 'backup.maxAge', 'the vmid changed'],

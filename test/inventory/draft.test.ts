@@ -158,7 +158,10 @@ test('chooses a shared storage for backups and one on all nodes for disks, and f
     storage: 'nas',
     review: 'pve2 has no storage of this name',
   });
-  assert.match(chooseStorage(world, 'backup', 'local').review ?? '', /^this storage is not shared, so the backups of/);
+  assert.match(
+    chooseStorage(world, 'backup', 'local').review ?? '',
+    /^this storage is not shared, so the backups of/,
+  );
   assert.deepEqual(chooseStorage(world, 'rootdir', undefined), { storage: 'lvm', review: null });
   assert.match(chooseStorage(world, 'rootdir', 'tank').review ?? '', /cannot see a storage of this name/);
   assert.deepEqual(chooseStorage(SURVEYED, 'backup', undefined).storage, 'CHANGE-ME');

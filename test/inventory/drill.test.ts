@@ -27,8 +27,5 @@ test('a guest’s drill.expect is combined with the default schedule', (t) => {
 
 test('drill.between without drill.every is refused', (t) => {
   const text = `${HEAD}containers:\n${container('dns', 101, '    drill: { between: 01:00-05:00 }\n')}`;
-  assert.match(
-    linesOf(t, text).join('\n'),
-    /drill\.between {2}requires drill\.every {2}add every: 7d/,
-  );
+  assert.match(linesOf(t, text).join('\n'), /drill\.between {2}requires drill\.every {2}add every: 7d/);
 });

@@ -155,7 +155,10 @@ test('programs must be executable files inside the directory after links are res
 
 test('limits the number and size of files', (t) => {
   const many = Object.fromEntries(Array.from({ length: 201 }, (_, i) => [`${i}.yaml`, 'limits: {}\n']));
-  assert.match(linesIn(folder(t, many)).join(), /contains 201 inventory files {2}merge them into at most 200/);
+  assert.match(
+    linesIn(folder(t, many)).join(),
+    /contains 201 inventory files {2}merge them into at most 200/,
+  );
   const filler = (bytes: number): string => `${HEAD}#${'x'.repeat(bytes - HEAD.length - 2)}\n`;
   assert.match(linesOf(t, filler(1024 ** 2 + 1)).join(), /is larger than 1 MiB/);
   assert.deepEqual(loadInventory(folder(t, { 'a.yaml': filler(1024 ** 2) })).guests, {});

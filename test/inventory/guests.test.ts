@@ -22,7 +22,10 @@ test('a name under both keys is reported with both locations, and problems use t
     t,
     `${HEAD}guests:\n${container('dns', 101)}containers:\n${container('dns', 102)}`,
   );
-  assert.match(twice, /^10:3 {2}guests\.dns {2}is already defined in .*a\.yaml:14 {2}use a name that is unique/);
+  assert.match(
+    twice,
+    /^10:3 {2}guests\.dns {2}is already defined in .*a\.yaml:14 {2}use a name that is unique/,
+  );
   assert.deepEqual(linesOf(t, `${HEAD}guests:\n${container('web', 102, '    needs: [db]\n')}`), [
     '13:13  guests.web.needs[0]  the inventory has no guest named db  use the name of a guest in the inventory',
   ]);

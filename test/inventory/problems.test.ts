@@ -305,7 +305,11 @@ const CASES: readonly [string, string, RegExp][] = [
       /must have exactly one fence driver {2}set one of http, shelly, tasmota, agent, redfish, all, /,
     ],
   }),
-  ['an empty fence entry', 'nodes: { pve1: { fence: [{}] } }\n', /fence\[0\] {2}must have exactly one fence driver/],
+  [
+    'an empty fence entry',
+    'nodes: { pve1: { fence: [{}] } }\n',
+    /fence\[0\] {2}must have exactly one fence driver/,
+  ],
   ['a bad MAC', `${ONE}    macs: ["00:11"]\n`, /^13:12 .*macs\[0\] {2}must be a MAC address/],
 ];
 
@@ -346,7 +350,10 @@ test('tls takes exactly one method, and a fingerprint must be valid', (t) => {
   );
   assert.match(tls('{ fingerprint: [] }'), /api\.tls\.fingerprint {2}must have at least 1 /);
   assert.match(tls('{ fingerprint: 7 }'), /api\.tls\.fingerprint {2}must be text or a list, /);
-  assert.match(tls('{ ca: /etc/ca.pem, insecure: true }'), /^4:3 {2}api\.tls {2}has more than one verification method/);
+  assert.match(
+    tls('{ ca: /etc/ca.pem, insecure: true }'),
+    /^4:3 {2}api\.tls {2}has more than one verification method/,
+  );
   assert.match(tls('{ ca: ../ca.pem }'), /api\.tls\.ca {2}is outside the inventory directory/);
 });
 

@@ -30,7 +30,10 @@ test('the default standby does not apply with standby: off, other nodes, same-vm
 
 test('an impossible standby setting is reported at its location', (t) => {
   const wrong: readonly (readonly [own: string, message: RegExp])[] = [
-    ['standby: { node: pve9 }', /standby\.node {2}pve9 is not a target node of this guest {2}add it to nodes, or use one/],
+    [
+      'standby: { node: pve9 }',
+      /standby\.node {2}pve9 is not a target node of this guest {2}add it to nodes, or use one/,
+    ],
     [
       'standby: { node: pve2 }\n    failover: { identity: same-vmid }',
       /cannot be combined with identity: same-vmid.*write standby: off/,

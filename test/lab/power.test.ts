@@ -53,7 +53,10 @@ test('a node that fails while shutting down for a reboot stays off', async () =>
   await bench.clock.advance(60_000);
   assert.equal(bench.lab.status().nodes[0]?.power, 'off');
   bench.lab.shutdown('pve1');
-  assert.ok(!told(bench).some((text) => text.startsWith('node pve1: shutdown by ')), 'a node that is off cannot be shut down');
+  assert.ok(
+    !told(bench).some((text) => text.startsWith('node pve1: shutdown by ')),
+    'a node that is off cannot be shut down',
+  );
 });
 
 test('a membership change does not bring back the API of a node that is shutting down', async () => {

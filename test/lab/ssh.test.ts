@@ -91,7 +91,7 @@ test('the lab’s ssh is root on the nodes, and passes other hosts to the system
 
   lab.lab.kill('pve1');
   const dead = await ask('pve1', ORDERS.greet);
-  assert.ok(dead.kind === 'not-sent' && dead.why.startsWith('ssh does not reach '), dead.kind);
+  assert.ok(dead.kind === 'not-sent' && /^cannot reach \S+ over SSH/.test(dead.why), dead.kind);
   await lab.close();
   const gone = await ask('pve2', ORDERS.greet);
   assert.ok(gone.kind === 'not-sent' && /Connection refused/.test(gone.why), gone.kind);

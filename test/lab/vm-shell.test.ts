@@ -55,10 +55,7 @@ test('the leftover of an interrupted restore is deleted with its disks, but a co
   assert.equal(bench.lab.volumes('pve2', 1201).length, 1);
   assert.equal(await ordered(bench, 'pve2', discard), '');
   assert.deepEqual(bench.lab.volumes('pve2', 1201), []);
-  assert.match(
-    await ordered(bench, 'pve1', { ...discard, vmid: 201 }),
-    /is not a partial restore/,
-  );
+  assert.match(await ordered(bench, 'pve1', { ...discard, vmid: 201 }), /is not a partial restore/);
 });
 
 test('a new VM has an empty disk; a failed creation leaves nothing, and a killed worker leaves a lock and the disk', async () => {

@@ -125,7 +125,10 @@ test('a vzdump that returns "OK" instead of a UPID is an error', async (t) => {
   const api = client([server.endpoint]);
   t.after(() => api.close());
   const error = await failure(api.vzdump('pve1', { vmid: 102, storage: 'nas', mode: 'stop', notes: '' }));
-  assert.equal(error.message, 'vzdump of CT 102 on pve1 created no backup, because the guest is not on that node');
+  assert.equal(
+    error.message,
+    'vzdump of CT 102 on pve1 created no backup, because the guest is not on that node',
+  );
   assert.equal(error.outcome, 'refused');
 });
 
@@ -496,10 +499,7 @@ test('an aborted call reports whether it may have been sent', async (t) => {
   const api = client([server.endpoint, other.endpoint]);
   t.after(() => api.close());
   const error = await failure(api.start('pve1', 101, { signal: controller.signal }));
-  assert.deepEqual(
-    [error.outcome, error.message],
-    ['unknown', 'start of CT 101 on pve1: aborted (SIGTERM)'],
-  );
+  assert.deepEqual([error.outcome, error.message], ['unknown', 'start of CT 101 on pve1: aborted (SIGTERM)']);
   const second = await failure(api.version({ signal: controller.signal }));
   assert.equal(second.outcome, 'not-sent');
   assert.equal(other.seen.length, 0);
