@@ -143,7 +143,7 @@ test('validates --for and --every together', () => {
   assert.equal(parseSchedule({}), null);
   assert.deepEqual(parseSchedule({ for: '55s', every: '10s' }), PACE);
   for (const [flags, says] of [
-    [{ every: '10s' }, /--every needs --for/],
+    [{ every: '10s' }, /--for and --every must be used together/],
     [{ for: '10s', every: '55s' }, /longer than/],
     [{ for: '55s', every: '1ms' }, /less than a second/],
     [{ for: '60d', every: '30d' }, /longer than an hour/],

@@ -60,7 +60,7 @@ test('finds the directories of the installed systemd or cron service from any wo
   const command = join(folder, 'proxwarden');
   assert.match(
     installWrapper(job, join(folder, 'none', 'proxwarden')) ?? '',
-    /can't be written \(ENOENT\): .* type /,
+    /^cannot write .* \(ENOENT\); run `.*proxwarden\.js` /,
   );
   assert.equal(installWrapper(job, command), null);
   assert.equal(statSync(command).mode & 0o777, 0o755);

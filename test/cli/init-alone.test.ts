@@ -39,7 +39,7 @@ test('adding a second stand-alone node makes each node a target for the other’
   await init(second);
   assert.match(
     second.told,
-    /^No other node could take web and vm-pve1 of pve1 so far\. pve2\/pve2 can, once /m,
+    /^There is no target node for web and vm-pve1 on pve1 yet\. pve2\/pve2 can be added /m,
   );
   const { guests } = loadInventory(dir, { env: {} });
   const places = (name: string) => guests[name]?.nodes.map(({ cluster: place, node }) => `${place}/${node}`);
@@ -56,10 +56,13 @@ test('adding a second stand-alone node makes each node a target for the other’
     ['web', 'db'].map((name) => loadInventory(dir, { env: {} }).guests[name]?.failover.autostart);
   const unasked = setting(dir, { yes: true }, person());
   await offerPairSetup(unasked);
-  assert.match(unasked.told, /no such guest starts while the ProxWarden host or the other node is down/);
+  assert.match(unasked.told, /these guests do not start while the ProxWarden host or the other node is down/);
   await offerPairSetup(setting(dir, {}, person('')));
   assert.deepEqual(autostarts(), ['pve', 'pve'], 'neither --yes nor Enter turns onboot off');
-  await assert.rejects(setUpPair('automatic', setting(dir, {})), /pve1 has no fence that switches its power/);
+  await assert.rejects(
+    setUpPair('automatic', setting(dir, {})),
+    /pve1 has no fence device that can switch its power/,
+  );
   await offerPairSetup(setting(dir, {}, person('yes')));
   assert.deepEqual(autostarts(), ['proxwarden', 'proxwarden']);
   await offerPairSetup(setting(dir, {}, person()));
@@ -114,7 +117,7 @@ test('init reports that the containers and VMs of a single node have no target n
   assert.equal(ran.code, 0, told(ran));
   assert.match(
     ran.stdout,
-    /^ {2}web and home: no other node can take it; is there another stand-alone one\?/m,
+    /^ {2}web and home: no target node; to add another stand-alone node, run `proxwarden init` again/m,
   );
 });
 

@@ -94,7 +94,7 @@ test('creates a job for all guests if none exists, and uninstall --cluster keeps
     flags: { passwordFile, yes: true },
   });
   assert.ok(removed.length > 0);
-  assert.match(context.told, /The backup job proxwarden stays, since it saves your guests/);
+  assert.match(context.told, /The backup job proxwarden is kept, because it backs up your guests/);
   assert.equal((await root.inspect.backupJobs()).length, 1);
 });
 
@@ -236,7 +236,7 @@ for (const [what, params] of Object.entries({
 test('extends a job with the guests that it does not cover', async (t) => {
   const nightly: BackupJobSpec = { id: 'nightly', storage: 'nas', schedule: '21:00', vmids: [101, 300] };
   const { jobs, asked } = await afterInit(t, { jobs: [nightly] }, { flags: {}, answers: ['', ''] });
-  assert.deepEqual(asked, ['Make it?', 'Extend the job?']);
+  assert.deepEqual(asked, ['Apply these changes?', 'Extend the job?']);
   assert.deepEqual(
     jobs.map(({ id, vmids }) => [id, vmids]),
     [['nightly', [101, 300, 102, 103, 104, 108]]],
@@ -311,6 +311,6 @@ test('a second init offers the job that the first did not create, even without n
     init(sit('home', { passwordFile, yes: true })),
     (error) =>
       error instanceof InputError &&
-      /^nothing watches them from here yet: .*`proxwarden install`/.test(error.hint ?? ''),
+      /^this host does not monitor the guests yet; .*`proxwarden install`/.test(error.hint ?? ''),
   );
 });

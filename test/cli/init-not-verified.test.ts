@@ -27,5 +27,8 @@ test('the summary counts a guest with a hookscript as not verified', async (t) =
   ];
   const ran = await inProcess(['init', '--yes', ...login, ...files], { cwd: folder });
   assert.equal(ran.code, 0, told(ran));
-  assert.match(told(ran), /ready: 1 of 2, .*\nnot verified: 1 of 2\b.*\n +db: hookscript /);
+  assert.match(
+    told(ran),
+    /1 of 2 guests is ready\..*\n1 of 2 guests .*could not be verified:\n +db: hookscript /,
+  );
 });

@@ -29,13 +29,14 @@ for (const pve of [8, 9] as const)
     const context = sit('first', {}, asker);
     const { text } = await init(context);
     assert.deepEqual(asker.questions.slice(1), [
-      'Password of root@pam, or a token (it is not shown):',
-      'Make it?',
+      'Password of root@pam, or an API token (not shown):',
+      'Apply these changes?',
     ]);
-    assert.match(context.told, /does not take that for the password of root@pam/);
-    assert.match(context.told, /a token +proxwarden@pve!cli\n[^]*VM\.Backup +back them up/);
+    assert.match(context.told, /rejected the password of root@pam/);
+    assert.match(context.told, /token +proxwarden@pve!cli\n[^]*VM\.Backup +back up and restore guests/);
     assert.ok(!context.told.includes(ROOT));
-    const shown = /This will be made[^]*$/.exec(context.told)?.[0].split('\n') ?? [];
+    const shown =
+      /ProxWarden will create[^]*$/.exec(context.told)?.[0].split('\n') ?? assert.fail(context.told);
     assert.deepEqual(
       shown.filter((line) => line.length > 80),
       [],
@@ -69,11 +70,11 @@ test('creates nothing if the operator declines, or in a dry run', async (t) => {
   const { root, sit, passwordFile, tokenFile } = await rootStage(t);
   await assert.rejects(
     init(sit('no', {}, person(ROOT, 'no'))),
-    (error) => error instanceof InputError && /nothing was made/.test(error.message),
+    (error) => error instanceof InputError && /nothing was created/.test(error.message),
   );
   const dry = sit('dry', { passwordFile, dryRun: true });
   assert.match((await init(dry)).text, /token: file:.*home\.token\n/);
-  assert.match(dry.told, /This would be made in home/);
+  assert.match(dry.told, /ProxWarden would create only the following in home/);
   assert.deepEqual([await root.accounts.acl(), existsSync(tokenFile)], [[], false]);
 });
 
@@ -95,13 +96,13 @@ test('shows the privileges that an existing role would gain, and requires confir
   await root.accounts.addRole('ProxWarden', ['VM.Audit', 'VM.Backup', 'VM.Console']);
   const alone = sit('alone', { passwordFile });
   await assert.rejects(init(alone), (error) => {
-    assert.ok(error instanceof InputError && /nothing was made/.test(error.message));
-    assert.equal(error.hint, '--yes agrees to that');
+    assert.ok(error instanceof InputError && /nothing was created/.test(error.message));
+    assert.equal(error.hint, 'confirm with --yes');
     return true;
   });
   assert.match(
     alone.told,
-    /The role ProxWarden is there already\. Whoever has it gets this, too:\n {4}VM\.PowerMgmt .*\n {4}VM\.Config\.Options/,
+    /The role ProxWarden already exists\. Everyone with this role also gets:\n {4}VM\.PowerMgmt .*\n {4}VM\.Config\.Options/,
   );
   await init(sit('agreed', { passwordFile, yes: true }));
   const now = (await root.accounts.roles()).get('ProxWarden');
@@ -112,12 +113,12 @@ test('--rights grants the missing privileges to the token, or reports that none 
   const { root, sit, passwordFile } = await rootStage(t);
   await init(sit('first', { passwordFile }));
   const again = (): Promise<string> => updateClusterPrivileges(sit('first', { passwordFile, yes: true }));
-  assert.equal(await again(), 'proxwarden@pve!cli has all rights that it needs in home');
+  assert.equal(await again(), 'proxwarden@pve!cli already has all required privileges in home');
   await root.accounts.revoke({ path: '/vms', role: 'ProxWarden', who: 'proxwarden@pve', propagate: true });
   await root.accounts.removeRole('ProxWardenDrill');
-  assert.match(await again(), /^proxwarden@pve!cli has got them/);
+  assert.match(await again(), /^granted the privileges to proxwarden@pve!cli/);
   assert.ok((await root.accounts.acl()).some(({ path }) => path === '/vms'));
-  assert.equal(await again(), 'proxwarden@pve!cli has all rights that it needs in home');
+  assert.equal(await again(), 'proxwarden@pve!cli already has all required privileges in home');
 });
 
 for (const pve of [8, 9] as const)
@@ -125,8 +126,8 @@ for (const pve of [8, 9] as const)
     const { sit, passwordFile } = await rootStage(t, (world) => ({ ...world, pve }));
     await init(sit('first', { passwordFile }));
     const again = sit('first', { endpoint: [], fingerprint: undefined }, person(''));
-    await assert.rejects(init(again), /the inventory has all guests of home/);
-    assert.doesNotMatch(again.told, /lacks rights/);
+    await assert.rejects(init(again), /found no new guest to add in home/);
+    assert.doesNotMatch(again.told, /lacks privileges/);
   });
 
 test('a second init offers the privileges that a newer version needs', async (t) => {
@@ -135,13 +136,13 @@ test('a second init offers the privileges that a newer version needs', async (t)
   await root.accounts.revoke({ path: '/vms', role: 'ProxWarden', who: 'proxwarden@pve', propagate: true });
   const asker = person('', '', ROOT, '');
   const again = sit('first', { endpoint: [], fingerprint: undefined }, asker);
-  await assert.rejects(init(again), /the inventory has all guests of home/);
+  await assert.rejects(init(again), /found no new guest to add in home/);
   assert.deepEqual(asker.questions.slice(1), [
-    'Give them now, with the password of root?',
-    'Password of root@pam (it is not shown):',
-    'Make it?',
+    "Grant them now, with root's password?",
+    'Password of root@pam (not shown):',
+    'Apply these changes?',
   ]);
-  assert.match(again.told, /proxwarden@pve!cli has got them/);
+  assert.match(again.told, /granted the privileges to proxwarden@pve!cli/);
 });
 
 test('refuses the password login if root has a second factor', async (t) => {
@@ -240,7 +241,7 @@ test('uninstall --cluster keeps what existed before init', async (t) => {
   ]);
   const ours = [...(await root.accounts.roles()).keys()].filter((role) => role.startsWith('ProxWarden'));
   assert.deepEqual([ours, await root.accounts.acl()], [['ProxWardenSee'], []]);
-  await assert.rejects(uninstallFromCluster(leaving), /it is not noted in .* that init has made anything/);
+  await assert.rejects(uninstallFromCluster(leaving), /has no record of anything that init created/);
 });
 
 test('init keeps running as root when another user owns the state directory', async (t) => {

@@ -40,7 +40,7 @@ test('one confirmation is enough: the trusted node knows the certificates of the
     { endpoint: [endpoint('pve1'), endpoint('pve2')], skipPorts: false },
     asker,
   );
-  assert.deepEqual(asker.questions, ['Is it the same there?']);
+  assert.deepEqual(asker.questions, ['Does the fingerprint match?']);
   assert.ok(told.replaceAll(/\s+/g, '').includes(pins['pve1'] ?? ''), told);
   const inventory = loadInventory(dir, { env: {} });
   const home = inventory.clusters['home'];
@@ -48,7 +48,7 @@ test('one confirmation is enough: the trusted node knows the certificates of the
   assert.deepEqual(home?.endpoints, [endpoint('pve1'), endpoint('pve2'), `https://${at(202)}:8006`]);
   assert.deepEqual(home.tls, { kind: 'fingerprint', sha256: [pins['pve1'], pins['pve2'], pins['pve3']] });
   assert.match(result.text, /# confirmed by you, pve1\n.* # pve2\n.* # pve3\n/);
-  assert.match(result.text, /8006 # pve3, which did not answer this machine\n/);
+  assert.match(result.text, /8006 # pve3, which did not respond to the ProxWarden host\n/);
   const checks = Object.values(inventory.guests).map(
     (guest) =>
       `${guest.name} ${guest.mode} ${guest.nodes.map((n) => n.node).join()}: ${guest.checks.map((c) => c.label).join(', ')}`,
@@ -64,8 +64,8 @@ test('one confirmation is enough: the trusted node knows the certificates of the
   ]);
   assert.match(result.text, /105 template: it is a template\n.*107 locked: it is locked \(backup\)/);
   assert.match(result.text, /# REVIEW: [^\n]*keyctl[^\n]*\n {2}web-108:/);
-  assert.match(result.text, /mqtt on pve3.*\n {2}# REVIEW: it gets an address by DHCP/);
-  assert.ok(result.text.includes(`# Not listed: tcp:${at(60)}:2049, storage nas: connection refused`));
+  assert.match(result.text, /mqtt on pve3.*\n {2}# REVIEW: this guest uses DHCP/);
+  assert.ok(result.text.includes(`# Left out: tcp:${at(60)}:2049 (storage nas): connection refused`));
 });
 
 test('refuses an endpoint whose certificate belongs to no node, and sends it nothing', async (t) => {
@@ -76,7 +76,7 @@ test('refuses an endpoint whose certificate belongs to no node, and sends it not
     run(dir, { endpoint: [endpoint('pve1'), stranger.endpoint], fingerprint: pins['pve1'] }),
     (error) =>
       error instanceof FailedError &&
-      /is not used: it shows a certificate that no node of the cluster has; nothing was sent/.test(
+      /was rejected because its certificate belongs to no node of the cluster; nothing was sent/.test(
         error.message,
       ),
   );
@@ -90,7 +90,7 @@ test('sends nothing to an endpoint whose certificate is unconfirmed or does not 
   const endpoint = [server.endpoint];
   const ca = join(tempFolder(t), 'ca.pem');
   writeFileSync(ca, (await identity({ isCa: true, common: 'other' })).cert);
-  const refused = /is not trusted: .*; nothing was sent to it, nothing was written$/;
+  const refused = /is not trusted, because .*; nothing was sent or written$/;
   for (const [flags, asker] of [
     [{ endpoint }, person(false)],
     [{ endpoint, fingerprint: 'AB'.repeat(32) }, null],
@@ -113,7 +113,9 @@ test('refuses a literal, missing or wrong token', async (t) => {
   const dir = tempFolder(t);
   const flags = { endpoint: [endpoint('pve1')], fingerprint: pins['pve1'] };
   await assert.rejects(run(dir, { ...flags, token: TOKEN }), (error) => {
-    assert.ok(error instanceof InputError && /is given by reference/.test(error.message));
+    assert.ok(
+      error instanceof InputError && /specify the API token as env:NAME or file:PATH/.test(error.message),
+    );
     assert.ok(!`${error.message}${error.hint ?? ''}`.includes(SECRET));
     return true;
   });
@@ -129,12 +131,12 @@ test('a token entered at the prompt is stored in a separate file outside the inv
   const first = join(home, 'first');
   await assert.rejects(
     run(first, flags, person(TOKEN, join(first, 'token'))),
-    /does not belong into the inventory/,
+    /must be outside the inventory directory/,
   );
   writeFileSync(join(home, 'taken'), 'mine');
   await assert.rejects(
     run(first, flags, person(TOKEN, join(home, 'taken'))),
-    /cannot write the token's file .*EEXIST/,
+    /cannot write the token file .*EEXIST/,
   );
   assert.equal(readFileSync(join(home, 'taken'), 'utf8'), 'mine');
   assert.deepEqual(readdirSync(home), ['taken']);
@@ -166,7 +168,7 @@ test('never overwrites a file, and never describes a cluster twice', async (t) =
   writeFileSync(file, 'cluster: home\n');
   await assert.rejects(
     run(broken, flags),
-    (error) => error instanceof InputError && /has problems/.test(error.message),
+    (error) => error instanceof InputError && /is not valid/.test(error.message),
   );
   assert.equal(readFileSync(file, 'utf8'), 'cluster: home\n');
 
@@ -175,14 +177,14 @@ test('never overwrites a file, and never describes a cluster twice', async (t) =
   writeFileSync(join(dir, 'cluster.yaml'), about);
   await assert.rejects(
     run(dir, flags),
-    /cluster\.yaml is about the cluster home already; nothing was written/,
+    /cluster\.yaml already defines the cluster home; nothing was written/,
   );
   const { result } = await run(dir, { ...flags, cluster: 'second' });
   assert.match(result.text, /^cluster: second$/m);
-  await assert.rejects(run(dir, { ...flags, cluster: 'third' }), /the inventory has all guests of second/);
+  await assert.rejects(run(dir, { ...flags, cluster: 'third' }), /found no new guest to add in second/);
   await assert.rejects(
     run(dir, { ...flags, cluster: 'second' }),
-    /second\.yaml exists already, and init never overwrites/,
+    /second\.yaml already exists, and init does not overwrite/,
   );
   assert.deepEqual(readdirSync(dir), ['cluster.yaml', 'second.yaml']);
   assert.equal(readFileSync(join(dir, 'cluster.yaml'), 'utf8'), about);
@@ -204,7 +206,7 @@ test('sets up a stand-alone node on 9.x, and prompts for one of several backup s
   const dir = tempFolder(t);
   const asker = person('tape', 'usb');
   const { told } = await run(dir, { endpoint: [endpoint('pve1')], fingerprint: pins['pve1'] }, asker);
-  assert.match(told, /There is no such storage: nas, usb\./);
+  assert.match(told, /Unknown storage\. Enter one of nas, usb\./);
   const inventory = loadInventory(dir, { env: {} });
   assert.deepEqual(Object.keys(inventory.clusters), ['pve1']);
   assert.deepEqual(
@@ -251,11 +253,14 @@ test('VMs get suitable checks, and comments on what a restore cannot recover', a
   assert.match(homeassistant?.checks.map(({ label }) => label).join() ?? '', /^http:\/\/127\.[\d.]+:8123\/$/);
   assert.deepEqual([homeassistant?.mode, homeassistant?.failover.restoreStorage], ['protect', 'both']);
   assert.deepEqual([guests['vm-202']?.mode, guests['vm-202']?.checks[0]?.kind], ['protect', 'runs']);
-  assert.match(result.text, /- runs: true # REVIEW: only that it runs is checked/);
+  assert.match(result.text, /- runs: true # REVIEW: only the guest status is checked/);
   assert.equal(guests['desk']?.checks[0]?.kind, 'agent');
   assert.match(told, /well-known ports of 4 guests/);
-  assert.match(result.text, /REVIEW: usb0 is a device of its node .*: make a resource mapping/);
-  assert.match(result.text, /known to its guest agent alone, which says nothing \(it has none\):/);
+  assert.match(result.text, /REVIEW: usb0 is a device of its node .*: use a resource mapping/);
+  assert.match(
+    result.text,
+    /address of this VM is unknown, because the guest agent is not available \(not enabled /,
+  );
 });
 
 test('adds the new guests of a known cluster in a separate file', async (t) => {
@@ -273,5 +278,5 @@ test('adds the new guests of a known cluster in a separate file', async (t) => {
   assert.equal(readFileSync(first.result.file, 'utf8'), without);
   const { guests } = loadInventory(dir, { env: {} });
   assert.deepEqual([guests['db']?.vmid, guests['db']?.backup.storage], [102, 'nas']);
-  await assert.rejects(run(dir, { token: undefined }, person('')), /has all guests of home/);
+  await assert.rejects(run(dir, { token: undefined }, person('')), /found no new guest to add in home/);
 });

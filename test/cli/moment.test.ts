@@ -24,12 +24,12 @@ test('a time of day means its next occurrence in local time', () => {
 
 const bad: readonly (readonly [Parameters<typeof parseEndTime>[0], RegExp])[] = [
   [{ for: '2' }, /^--for 2 is not a duration$/],
-  [{ for: '0s' }, /^--for 0s is over already$/],
-  [{ until: '25:00' }, /^--until 25:00 is no time$/],
-  [{ until: 'tomorrow' }, /is no time$/],
-  [{ until: '2026-11-22T11:59Z' }, /is over already$/],
-  [{ until: '2026-13-22T11:59Z' }, /is no time$/],
-  [{ for: '2h', until: '13:00' }, /don't go together/],
+  [{ for: '0s' }, /^--for 0s is in the past$/],
+  [{ until: '25:00' }, /^--until 25:00 is not a valid time$/],
+  [{ until: 'tomorrow' }, /is not a valid time$/],
+  [{ until: '2026-11-22T11:59Z' }, /is in the past$/],
+  [{ until: '2026-13-22T11:59Z' }, /is not a valid time$/],
+  [{ for: '2h', until: '13:00' }, /cannot be combined/],
 ];
 for (const [flags, message] of bad)
   test(`refused: ${JSON.stringify(flags)}`, () => assert.throws(() => parseEndTime(flags, NOW), { message }));

@@ -41,10 +41,10 @@ test('replaces a file atomically, and leaves nothing behind on failure', (t) => 
   assert.notEqual(statSync(file).ino, before);
   assert.throws(
     () => write(join(dir, 'no', 'x')),
-    /^FailedError: cannot write .*no\/x: its folder is not there; name another file$/,
+    /^FailedError: cannot write .*no\/x: no such directory; name another file$/,
   );
   mkdirSync(join(dir, 'folder'));
-  assert.throws(() => write(join(dir, 'folder')), /it is a folder/);
+  assert.throws(() => write(join(dir, 'folder')), /is a directory/);
   assert.deepEqual(readdirSync(dir), ['folder', 'x.prom']);
 });
 
@@ -65,7 +65,7 @@ test('refuses devices and pipes without blocking', (t) => {
   assert.equal(spawnSync('mkfifo', [pipe]).status, 0);
   symlinkSync('/dev/null', link);
   for (const path of [pipe, link, '/dev/null'])
-    assert.throws(() => write(path), /: it is no file; name another/);
+    assert.throws(() => write(path), /: not a regular file; name another/);
   assert.ok(lstatSync(pipe).isFIFO() && lstatSync(link).isSymbolicLink());
   assert.deepEqual(readdirSync(dir), ['pipe', 'stdout']);
 });

@@ -11,6 +11,6 @@ test('an unreadable event log causes a warning, and the report only lacks its ou
   const inventory = resolve('inventory/example');
   const ran = await inProcess(['report', '--offline', '--state', state, '--inventory', inventory]);
   assert.equal(ran.code, 0, ran.stderr);
-  assert.match(ran.stderr, /cannot read .*events\.ndjson: it is not a regular file/);
+  assert.match(ran.stderr, /cannot read .*events\.ndjson: not a regular file/);
   assert.match(ran.stdout, /## Outages\n\nNone\./);
 });

@@ -27,15 +27,15 @@ test('status warns and exits with 5 if the last run was minutes ago', async (t) 
   writeObservation(state, { ...world().observation, at: systemClock.now() });
   const stale = await status(12);
   assert.equal(stale.code, 5);
-  assert.match(stale.stderr, /warning: no run has looked for 12 min, .*`proxwarden check` looks now/);
+  assert.match(stale.stderr, /warning: .* the last poll was 12 min ago \(.*`proxwarden check` to poll now/);
 });
 
 test('before the first run, status reports that and names the command to run', async (t) => {
   const args = ['--state', tempFolder(t), '--inventory', resolve('inventory/example')];
   const { code, stdout } = await inProcess(['status', ...args]);
   assert.equal(code, 0);
-  assert.match(stdout, /^last run: never \(nothing has looked yet: `proxwarden check` looks now/m);
-  assert.doesNotMatch(stdout, /can’t be seen/);
+  assert.match(stdout, /^last run: never \(run `proxwarden check` to poll now/m);
+  assert.doesNotMatch(stdout, /cannot be read/);
 });
 
 test('the error state requires action until an operation is running for that guest', async (t) => {

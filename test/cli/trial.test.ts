@@ -82,7 +82,9 @@ test('notifies once after a week, and init --auto enables only guests that passe
   };
   await state.update(() => undefined);
   await assert.rejects(enableAutoFailover(inventory, context), (error) => {
-    assert.ok(error instanceof InputError && /web, db and own have passed no test/.test(error.message));
+    assert.ok(
+      error instanceof InputError && /web, db and own have not passed a test restore/.test(error.message),
+    );
     return true;
   });
   const began = clock.now();
@@ -99,7 +101,7 @@ test('notifies once after a week, and init --auto enables only guests that passe
   assert.deepEqual(
     told.map((event) => (event.kind === 'note' ? `${event.title ?? ''}: ${event.text}` : event.kind)),
     [
-      'ProxWarden has watched for a week: 1 outage: web for 10 min (it would have been restarted or moved). `proxwarden init --auto` lets it act by itself for those whose test restore has passed: web.',
+      'ProxWarden has monitored your guests for a week: 1 outage: web for 10 min (would have been restarted or failed over). Run `proxwarden init --auto` to enable automatic failover for the guests that passed a test restore: web.',
     ],
   );
   for (const words of [
@@ -109,7 +111,7 @@ test('notifies once after a week, and init --auto enables only guests that passe
     assert.equal(spawnSync('git', words, { cwd: dir }).status, 0);
   assert.match(
     await enableAutoFailover(inventory, context),
-    /^from now on by itself: web\nstill by hand: db and own;[^]*\n\+ {4}failover: \{ auto: true \}\n/,
+    /^enabled automatic failover for web\nautomatic failover is still off for db and own;[^]*\n\+ {4}failover: \{ auto: true \}\n/,
   );
   assert.equal(readFileSync(join(dir, 'home.yaml'), 'utf8'), withAutoEnabled(YAML, 'web'));
 });

@@ -59,7 +59,8 @@ test('predicts that a manually stopped guest stays stopped when its node fails',
   const audit = auditOf({ ...diagnosis, observation: facts.observation, now: facts.at });
   assert.deepEqual(staysDown(audit), []);
   assert.ok(audit.every(({ containers }) => containers.every(({ container }) => container !== 'ct1')));
-  const sentence = 'ct1 is stopped, and would stay stopped if pve1 failed: stopped by admin@pve!gui (vzstop).';
+  const sentence =
+    'ct1 is stopped, and would stay stopped if pve1 failed: stopped by admin@pve!gui (vzstop).';
   assert.ok(auditText(audit, Infinity).split('\n').includes(sentence));
   assert.match(auditText(audit, Infinity), /^Every other protected guest would recover if its node failed/m);
   assert.match(auditMarkdown(audit), /^ct1 is stopped, and would stay stopped if pve1 failed: stopped by /m);

@@ -138,7 +138,7 @@ test('suggests one command that runs the job more often, and states the cost', a
   );
   assert.equal(
     step.fix,
-    'back up every hour, and go on keeping all days that are kept now: 4 s of work each time, and up to 16.4 GiB more on nas, where 98.9 GiB are free. The command excludes standbys and test copies',
+    'back up every hour and keep the current daily backups (4 s per run, up to 16.4 GiB more on nas, which has 98.9 GiB free). The command excludes standbys and test copies',
   );
 });
 
@@ -154,7 +154,7 @@ test('for a backup server, mentions deduplication and advises checking its prune
     saved(p, { server: true });
     p.world = { ...p.world, jobs: [{ id: 'nightly', storage: 'nas', schedule: '21:00' }] };
   });
-  assert.equal(alone?.fix, `${advice}; then let the job run at \`*:00\` (Datacenter → Backup)`);
+  assert.equal(alone?.fix, `${advice}, then set the job's schedule to \`*:00\` (Datacenter → Backup)`);
   assert.deepEqual(alone.commands, []);
 });
 

@@ -25,41 +25,49 @@ test('the report fits 80 columns, starts with the findings, and ends with predic
   for (const line of text.split('\n'))
     assert.ok(line.length <= 80 || line.trimStart().startsWith('$ '), `${line.length}: ${line}`);
   const parts = text.split('\n\n');
-  assert.match(parts[0] ?? '', /^FAIL {2}fence-missing: node pve2 in home\n {6}the node has no fence device; /);
+  assert.match(
+    parts[0] ?? '',
+    /^FAIL {2}fence-missing: node pve2 in home\n {6}the node has no fence device; /,
+  );
   const at = (words: string): number => parts.findIndex((part) => part.startsWith(words));
-  assert.ok(at('FAIL') < at('note') && at('note') < at('ProxWarden host') && at('ProxWarden host') < at('home'));
+  assert.ok(
+    at('FAIL') < at('note') && at('note') < at('ProxWarden host') && at('ProxWarden host') < at('home'),
+  );
   assert.equal(
     parts.slice(at('What would happen in home') + 1).join('\n\n'),
-    `WHEN            CONTAINER      THEN
-pve1 dies       ct1            waits for you, because nothing proves that pve1
-                               is off: confirm it, and the backup of 4 h ago
-                               (08:00) is restored on pve2
-                               data lost: 4 h, at worst 1 d
-                               $ proxwarden fence confirm home/pve1
-pve2 dies       ct2            blocked: nothing proves that pve2 is off
-                               → give pve2 a fence in the inventory: a smart
-                                 plug, or \`manual\`, your word
-pve3 dies       ct3            waits for you, because the inventory does not
-                               allow automatic failover: type this, and pve3 is
-                               powered off, the backup of 1 d 6 h ago
-                               (2026-11-21 06:00) is restored on pve1
-                               data lost: 1 d 6 h
-                               $ proxwarden failover ct3 --backup nas:backup/vzdump-lxc-103-2026_11_21-06_00_00.tar.zst --accept-data-loss 31h
-a service dies  ct1, ct2       restarted in place once; then automatic: it is
-                               stopped, backed up, and moved to pve2 or pve3
-                ct3            waits for you, because the inventory does not
-                               allow automatic failover: type this, and it is
-                               stopped, backed up, and moved to pve1
-                               $ proxwarden failover ct3
-pve1 is cut     ct1            nothing while its services answer this machine;
-off                            after that the same as if it had died, but it
-                               runs on: power it off before you confirm
-pve2 or pve3    ct2, ct3       nothing while its services answer this machine;
-is cut off                     after that the same as if it had died
-this machine    ct1, ct2, ct3  nothing is done: no node with quorum answers in
-is cut off                     cluster home
+    `IF               GUEST          THEN
+pve1 fails       ct1            would wait for you because there is no proof
+                                that pve1 is off; after your confirmation, the
+                                backup from 4 h ago (08:00) would be restored on
+                                pve2
+                                data loss: 4 h, at worst 1 d
+                                $ proxwarden fence confirm home/pve1
+pve2 fails       ct2            would be blocked: there is no proof that pve2 is
+                                off
+                                → add a fence for pve2 to the inventory (a smart
+                                  plug, or \`manual\` to confirm it yourself)
+pve3 fails       ct3            would wait for you because automatic failover is
+                                off; after your command, pve3 would be fenced,
+                                and the backup from 1 d 6 h ago (2026-11-21
+                                06:00) would be restored on pve1
+                                data loss: 1 d 6 h
+                                $ proxwarden failover ct3 --backup nas:backup/vzdump-lxc-103-2026_11_21-06_00_00.tar.zst --accept-data-loss 31h
+a service fails  ct1, ct2       automatic: would be restarted in place once; if
+                                that fails, the guest would be stopped, backed
+                                up and moved to pve2 or pve3
+                 ct3            would wait for you because automatic failover is
+                                off; after your command, the guest would be
+                                stopped, backed up and moved to pve1
+                                $ proxwarden failover ct3
+pve1 is cut off  ct1            no action while its services respond; otherwise
+                                the same as a node failure, but the node keeps
+                                running, so power it off before you confirm
+pve2 or pve3 is  ct2, ct3       no action while its services respond; otherwise
+cut off                         the same as a node failure
+this host is     ct1, ct2, ct3  no action would be taken: no node with quorum
+cut off                         responds in cluster home
 
-How long a restore takes here is not known: \`proxwarden drill NAME\` measures it.
+Restore times are unknown. Run \`proxwarden drill NAME\` to measure them.
 
 2 failures, 0 warnings, 3 notes.`,
   );

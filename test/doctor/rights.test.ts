@@ -67,7 +67,7 @@ test('reports exactly the missing privileges, with the command that grants them'
   ]);
   assert.deepEqual(await missing(() => ({ ...FULL, '/': ['Sys.Audit'] })), [
     [
-      'the token lacks Sys.Console on /, needed to keep a dead node’s original from starting when it returns',
+      'the token lacks Sys.Console on /, needed to keep originals stopped when a failed node recovers',
       ['proxwarden init --rights'],
     ],
   ]);
@@ -92,7 +92,10 @@ function withAgent(patient: Patient): typeof FULL {
 
 test('an agent check requires the guest agent privilege', async () => {
   assert.deepEqual(await missing(withAgent), [
-    ['the token lacks VM.GuestAgent.Audit on /vms, needed to query the guest agent', ['proxwarden init --rights']],
+    [
+      'the token lacks VM.GuestAgent.Audit on /vms, needed to query the guest agent',
+      ['proxwarden init --rights'],
+    ],
   ]);
 });
 

@@ -16,11 +16,11 @@ test('formats each event as one line', () => {
   );
   assert.deepEqual(lines, {
     note: 'warning: dns: look here',
-    counted: 'dns: unhealthy 2/3: refused',
+    counted: 'dns: unhealthy (2 of 3 failures): refused',
     verdict: 'dns: healthy → unhealthy (refused)',
     availability: 'dns is down: no answer',
     'operation-started': 'dns: op-1 started',
-    'operation-resumed': 'dns: op-1 goes on after restore',
+    'operation-resumed': 'dns: op-1 resumed after restore',
     'step-started': null,
     'step-progress': 'dns: restore [##########----------]  50% 5 s',
     'step-done': 'dns: restore: restored',
@@ -43,7 +43,7 @@ test('a blocked decision includes the fix in its sentence', () => {
     .decides();
   assert.equal(
     formatEvent({ kind: 'decision', decision, repeated: false }),
-    'dns: blocked: auto: the inventory does not allow automatic failover → set failover.auto: true, or run `proxwarden failover dns`',
+    'dns: blocked: auto: automatic failover is off → set failover.auto: true, or run `proxwarden failover dns`',
   );
 });
 
@@ -55,15 +55,17 @@ test('an explanation shows every precondition, which one failed, and the fix', (
   );
   assert.match(lines[0] ?? '', /^dns: blocked$/);
 
-  assert.match(lines[1] ?? '', /^ {2}verdict +unhealthy \(node pve1 is offline/);
+  assert.match(lines[1] ?? '', /^ {2}health +unhealthy \(node pve1 is offline/);
   const failed = lines.findIndex((l) => l.startsWith('  FAIL  auto '));
   assert.ok(failed > 1);
-  assert.match(lines[failed + 1] ?? '', /^ {8}to change that: set failover\.auto: true/);
+  assert.match(lines[failed + 1] ?? '', /^ {8}to fix: set failover\.auto: true/);
   assert.ok(lines.some((l) => l.startsWith('  pass  error ')));
   const full = dueWorld()
     .but((w) => (w.view.storages = w.view.storages.filter((s) => s.node !== 'pve2')))
     .decides();
-  assert.ok(explainDecision(full).some((l) => /^ {2}not {3}home\/pve2: storage local is not there/.test(l)));
+  assert.ok(
+    explainDecision(full).some((l) => /^ {2}rejected {2}home\/pve2: storage local was not found/.test(l)),
+  );
 });
 
 test('draws progress bars', () => {
@@ -153,11 +155,14 @@ test('wrapping leaves a short line unchanged, and does not cut a long word', () 
 });
 
 test('a command stays on one line, so that it can be copied', () => {
-  const text = '  → look at it, then type `proxwarden fence confirm pve1`';
-  const broken = '  → look at it, then type\n      `proxwarden fence confirm pve1`';
+  const text = '  → check the node, then run `proxwarden fence confirm pve1`';
+  const broken = '  → check the node, then run\n      `proxwarden fence confirm pve1`';
   assert.equal(wrapLines(text, 50), broken);
   // On a terminal, a command that is too long is left for the terminal to wrap.
-  assert.equal(wrapLines(text, 30, true), '  → look at it, then type\n      `proxwarden fence confirm pve1`');
+  assert.equal(
+    wrapLines(text, 30, true),
+    '  → check the node, then run\n      `proxwarden fence confirm pve1`',
+  );
   assert.ok(
     wrapLines(text, 30)
       .split('\n')

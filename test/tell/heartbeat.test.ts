@@ -127,7 +127,7 @@ test('sends up or down by GET to an Uptime Kuma push URL', async (t) => {
     assert.equal(await end(EXIT.failed), null);
     assert.equal(await end(EXIT.ok), null);
   }
-  const down = 'status=down&msg=the+run+of+ProxWarden+failed';
+  const down = 'status=down&msg=the+ProxWarden+run+failed';
   assert.deepEqual(heard, [
     `GET /kuma/api/push/abc123?${down}&ping=`,
     'GET /kuma/api/push/abc123?status=up&msg=OK&ping=',
@@ -155,15 +155,15 @@ test('detects a rejection in the body of a 200 response, and sends again', async
   const { url, heard } = await monitor(t, () => ({ text }));
   const { end, pass } = runs(t, url);
   for (const [said, why] of [
-    ['OK (not found)', 'its address is unknown there ("OK (not found)"); copy it once more'],
-    ['OK (rate limited)', 'it answers "OK (rate limited)"'],
+    ['OK (not found)', 'the service does not know this URL ("OK (not found)"); copy the URL again'],
+    ['OK (rate limited)', 'the service responded "OK (rate limited)"'],
     [
       '{"ok":false,"msg":"Monitor not found or not active."}',
-      'it answers "Monitor not found or not active."',
+      'the service responded "Monitor not found or not active."',
     ],
   ] as const) {
     text = said;
-    assert.equal(await end(EXIT.ok), `the heartbeat was not heard: ${why}`);
+    assert.equal(await end(EXIT.ok), `cannot send the heartbeat: ${why}`);
     pass(10);
   }
   text = 'OK';
@@ -182,11 +182,11 @@ test('a failing monitor causes a warning, and does not block the run', async (t)
     sleep: (ms: number, signal?: AbortSignal) => runtime.clock.sleep(ms / 20, signal),
   };
   const end = (url: string): Promise<string | null> => runs(t, url, { ...runtime, clock }).end(EXIT.ok);
-  assert.equal(await end(broken.url), 'the heartbeat was not heard: it answers 500');
-  assert.equal(await end(`http://127.0.0.1:${silent}/`), 'the heartbeat was not heard: no answer within 5 s');
+  assert.equal(await end(broken.url), 'cannot send the heartbeat: HTTP 500');
+  assert.equal(await end(`http://127.0.0.1:${silent}/`), 'cannot send the heartbeat: no response within 5 s');
   assert.match(
     (await end(`http://127.0.0.1:${await closedPort()}/`)) ?? '',
-    /^the heartbeat was not heard: .*ECONNREFUSED/,
+    /^cannot send the heartbeat: .*ECONNREFUSED/,
   );
   const missing = createHeartbeat({
     listener: { kind: 'env', name: 'NO_SUCH' },

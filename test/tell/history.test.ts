@@ -45,17 +45,17 @@ test('an operation shows the downtime, the data loss and the duration of each st
   assert.deepEqual([row.outageMs, row.lostMs], [5 * MINUTE, 4 * 60 * MINUTE]);
   assert.deepEqual(historyDetail(row), [
     `${ID}  failover web: done, took 2 min`,
-    '  why      three failed checks',
-    '  outage   5 min, from the first failure or the stop to the answer',
-    '  lost     4 h of data, the age of the backup',
+    '  reason     three failed checks',
+    '  downtime   5 min (until the guest passed its checks)',
+    '  data loss  4 h (the age of the backup)',
     '  +5 s          restore (55 s) — restored on pve2',
-    '  +1 min        verify FAILED',
+    '  +1 min        verify health FAILED',
   ]);
   assert.equal(
     historyTable([row], 200),
     [
-      'WHEN                 CONTAINER  WHAT      STATUS  TOOK   OUTAGE  DATA LOST  OPERATION                  MOVED',
-      `2026-11-22 12:03:00  web        failover  done    2 min  5 min   4 h        ${ID}  -`,
+      'STARTED              GUEST  TYPE      STATUS  DURATION  DOWNTIME  DATA LOSS  OPERATION                  MOVE',
+      `2026-11-22 12:03:00  web    failover  done    2 min     5 min     4 h        ${ID}  -`,
     ].join('\n'),
   );
 });
@@ -76,10 +76,10 @@ test('lists the newest first, and shows no downtime for running, failed or backu
       ['a', false],
     ],
   );
-  assert.match(historyDetail(rows[2] ?? rows[0] ?? assert.fail()).join('\n'), /running, not ended/);
+  assert.match(historyDetail(rows[2] ?? rows[0] ?? assert.fail()).join('\n'), /running, not finished/);
 });
 
-test('the downtime of a planned move starts at its stop, and a canceled move has no destination', () => {
+test('a planned move is not an outage, and a canceled move has no destination', () => {
   const draft = moved({ kind: 'failover' });
   const stop = { name: 'stop source', status: 'done', startedAt: T + 4 * MINUTE, endedAt: null } as const;
   const planned = moved({
@@ -88,7 +88,7 @@ test('the downtime of a planned move starts at its stop, and a canceled move has
   });
   assert.deepEqual(
     historyOf([planned]).map((row) => [row.outageMs, row.lostMs]),
-    [[MINUTE, null]],
+    [[null, null]],
   );
   const due = dueWorld().decides().action ?? assert.fail();
   const action = { from: at('pve1/101@0'), target: { cluster: 'home', node: 'pve2' }, vmid: 1_000_101 };

@@ -64,36 +64,36 @@ test('an online node shows its guests, and what happens to them if it fails', ()
     ],
     others: 2,
     detail:
-      'if it dies: dns moves by itself; db waits for you; wiki and 2 other guests stay down (`proxwarden doctor` says why)',
+      'if it fails: dns fails over automatically; db needs a manual failover; wiki and 2 other guests stay down (`proxwarden doctor` shows why)',
   } satisfies NodeRow);
 });
 
 const off = world().dies('pve1').but(switchedOff);
 const details: readonly (readonly [string, string, World])[] = [
-  ['before the first daily check', 'it runs dns', world()],
+  ['before the first daily check', 'runs dns', world()],
   [
     'a guest that was added after the last daily check',
-    'if it dies: dns moves by itself; web has not been looked at yet',
+    'if it fails: dns fails over automatically; web has no prediction yet',
     world()
       .has({ name: 'web', vmid: 102 })
       .but(ahead({ dns: 'automatic' })),
   ],
   [
     'a pause since the last daily check',
-    'if it dies: dns waits for you (`proxwarden doctor` says why)',
+    'if it fails: dns needs a manual failover (`proxwarden doctor` shows why)',
     world()
       .but(ahead({ dns: 'automatic' }))
       .but((w) => (w.state.paused = { since: NOW, until: null, by: 'anna', reason: '' })),
   ],
-  ['a failed node', 'dns was there', world().dies('pve1')],
+  ['a failed node', 'was running dns', world().dies('pve1')],
   [
     'a plug that can only switch off',
-    'switched off by ProxWarden 3 h ago (09:00): give it power by hand; dns was there',
+    'powered off by ProxWarden 3 h ago (09:00); power it on manually; was running dns',
     off,
   ],
   [
     'a plug that can switch on',
-    'switched off by ProxWarden 3 h ago (09:00): give it power with `proxwarden fence on pve1 --yes pve1`; dns was there',
+    'powered off by ProxWarden 3 h ago (09:00); power it on with `proxwarden fence on pve1 --yes pve1`; was running dns',
     world()
       .dies('pve1')
       .but(switchedOff)
@@ -101,7 +101,7 @@ const details: readonly (readonly [string, string, World])[] = [
   ],
   [
     'a manual shutdown',
-    'somebody has shut it down; dns was there',
+    'shut down manually; was running dns',
     world()
       .dies('pve1')
       .but(
@@ -117,7 +117,7 @@ const details: readonly (readonly [string, string, World])[] = [
   ],
   [
     'maintenance',
-    'node pve1 is in maintenance by anna, for another 1 h, until 13:00 (new disk); it runs dns',
+    'node pve1 is in maintenance (set by anna), for another 1 h, until 13:00 (new disk); runs dns',
     world().but(
       (w) =>
         (w.state.maintenance['home/pve1'] = {
@@ -179,7 +179,7 @@ test('a node that responds without quorum is online, and the others are unknown'
       ['pve3', 'unknown'],
     ],
   );
-  assert.match(pve1(w).detail, /^it has no quorum/);
+  assert.match(pve1(w).detail, /^no quorum/);
   w.view.problems.push('no endpoint of cluster home has quorum');
   assert.match(viewProblems(w).join(), /^cluster home: no endpoint has quorum/);
 });
@@ -208,7 +208,7 @@ test('without quorum, the advice differs between two nodes and three', () => {
       .map(({ next }) => next)
       .join();
   };
-  assert.match(advice(2), /RUNBOOK\.md, “One of two nodes is dead”$/);
+  assert.match(advice(2), /If the other node has failed permanently, see docs\/two-nodes\.md$/);
   assert.match(advice(3), /^power on the nodes that do not respond, or check their network$/);
 });
 
@@ -226,5 +226,5 @@ test('the table fits a narrow terminal', () => {
     text.split('\n').every((line) => line.length <= 80),
     text,
   );
-  assert.match(text, /^NODE +STATE .*DETAIL\npve1 +online .*if it dies: dns moves by/);
+  assert.match(text, /^NODE +STATE .*DETAIL\npve1 +online .*if it fails: dns fails over automatically/);
 });

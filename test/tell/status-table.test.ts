@@ -5,7 +5,7 @@ import { draftOperation } from '../state/fixtures.ts';
 import { HOUR, copyOf, MINUTE, NOW } from '../decide/parts.ts';
 import { world, type World } from '../decide/world.ts';
 
-const healthy = { kind: 'healthy', reason: '1 of 1 probes pass' } as const;
+const healthy = { kind: 'healthy', reason: '1 of 1 checks pass' } as const;
 const lease = { host: 'here', pid: 1, started: null, heartbeatAt: NOW };
 const running = [{ ...draftOperation('op-20261122T120000-aaaaaa', 'dns'), lease }];
 
@@ -27,19 +27,19 @@ test('a healthy guest shows its location, latency and reason', () => {
     failoversWithinDay: 0,
     maintenance: null,
     error: null,
-    detail: '1 of 1 probes pass',
+    detail: '1 of 1 checks pass',
   });
 });
 
 const details: readonly (readonly [string, RegExp, StatusRow])[] = [
   [
     'a running operation',
-    /^failover under way: beginning \(op-20261122T120000-aaaaaa\)$/,
+    /^failover in progress: starting \(op-20261122T120000-aaaaaa\)$/,
     row(world(), running),
   ],
   [
     'a guest that is up while its copy still awaits a backup',
-    /^it has answered for 5 min, since 11:55; failover under way: beginning \(op-\S+\)$/,
+    /^up for 5 min, since 11:55; failover in progress: starting \(op-\S+\)$/,
     row(
       world().record('dns', { verdict: healthy }),
       running.map((op) => ({ ...op, data: { ...op.data, verifiedAt: NOW - 5 * MINUTE } })),
@@ -47,17 +47,17 @@ const details: readonly (readonly [string, RegExp, StatusRow])[] = [
   ],
   [
     'the error state',
-    /^HANDS OFF for 5 min, since 11:55 \(op-1\): it broke$/,
+    /^ERROR STATE for 5 min, since 11:55 \(op-1\): it broke$/,
     row(world().record('dns', { error: { at: NOW - 5 * MINUTE, reason: 'it broke', operation: 'op-1' } })),
   ],
   [
     'a recent failover',
-    /^failed over 1 h ago \(11:00\); 1 of 1 probes pass$/,
+    /^moved 1 h ago \(11:00\); 1 of 1 checks pass$/,
     row(world().record('dns', { verdict: healthy, lastFailoverAt: NOW - HOUR })),
   ],
   [
     'the cooldown after a failover',
-    /^failed over 5 min ago \(11:55\); 1 of 1 probes pass; not moved again by itself for another 55 min, until 12:55, unless its node is off \(cooldown\)$/,
+    /^moved 5 min ago \(11:55\); 1 of 1 checks pass; cooldown: 55 min left \(ignored if its node is off\)$/,
     row(
       world().record('dns', {
         verdict: healthy,
@@ -68,12 +68,12 @@ const details: readonly (readonly [string, RegExp, StatusRow])[] = [
   ],
   [
     'a guest that has reached maxPerDay',
-    /^1 of 1 probes pass; moved by itself twice within 24 h: next time it waits for you \(maxPerDay\)$/,
+    /^1 of 1 checks pass; 2 automatic failovers within 24 h, so the next one must be manual \(failover\.maxPerDay\)$/,
     row(world().record('dns', { verdict: healthy, autoFailovers: [NOW - 6 * MINUTE, NOW - 9 * MINUTE] })),
   ],
   [
     'maintenance',
-    /^node pve1 is in maintenance by anna, for another 1 h, until 13:00 \(new disk\); 1 of 1 probes pass$/,
+    /^node pve1 is in maintenance \(set by anna\), for another 1 h, until 13:00 \(new disk\); 1 of 1 checks pass$/,
     row(
       world()
         .record('dns', { verdict: healthy })
@@ -88,11 +88,7 @@ const details: readonly (readonly [string, RegExp, StatusRow])[] = [
         ),
     ),
   ],
-  [
-    'a guest that was never polled',
-    /^no run has looked at it yet$/,
-    row(world().but((w) => (w.state.containers = {}))),
-  ],
+  ['a guest that was never polled', /^not polled yet$/, row(world().but((w) => (w.state.containers = {})))],
 ];
 for (const [what, detail, { detail: said }] of details)
   test(`the detail column: ${what}`, () => assert.match(said, detail));
@@ -104,7 +100,7 @@ test('marks unknown values in every column', () => {
   });
   const { verdict, where, latencyMs } = row(w);
   assert.deepEqual([verdict, where, latencyMs], ['unknown', 'home/?', null]);
-  assert.match(statusTable([row(w)], 200), / - +no run has looked at it yet$/);
+  assert.match(statusTable([row(w)], 200), / - +not polled yet$/);
 });
 
 test('a guest with mode: off has no row', () => {
@@ -119,7 +115,7 @@ test('the table has a header and one line per guest, and fits the width', () => 
   const text = statusTable(statusRows(w.inventory, w.state, w.observation, [], NOW), 60);
   const lines = text.split('\n');
   assert.equal(lines.length, 3);
-  assert.match(lines[0] ?? '', /^CONTAINER +VERDICT/);
+  assert.match(lines[0] ?? '', /^GUEST +HEALTH/);
   assert.ok(lines.every((l) => l.length <= 60));
-  assert.match(statusTable([], 200), /^CONTAINER +MODE +VERDICT +FAILURES +WHERE +LATENCY +DETAIL$/);
+  assert.match(statusTable([], 200), /^GUEST +MODE +HEALTH +FAILURES +LOCATION +LATENCY +DETAIL$/);
 });

@@ -15,7 +15,7 @@ const container: Status['containers'][number] = {
   failoversWithinDay: 0,
   maintenance: null,
   error: null,
-  detail: '1 of 1 probes pass',
+  detail: '1 of 1 checks pass',
 };
 const node: Status['nodes'][number] = {
   cluster: 'home',
@@ -27,7 +27,7 @@ const node: Status['nodes'][number] = {
   maintenance: null,
   containers: [],
   others: 0,
-  detail: 'nothing runs there',
+  detail: 'no running guests',
 };
 const status: Status = {
   at: NOW,
@@ -35,7 +35,7 @@ const status: Status = {
   lookedAt: NOW - 20_000,
   stale: false,
   needs: [],
-  nodes: [node, { ...node, node: 'pve1', state: 'offline', detail: 'web was there' }],
+  nodes: [node, { ...node, node: 'pve1', state: 'offline', detail: 'was running web' }],
   containers: [container, { ...container, container: 'web', verdict: 'unhealthy', where: 'pve1/102@0' }],
   leftInventory: [],
   notCovered: [],
@@ -58,11 +58,11 @@ const status: Status = {
 
 test('problems come first, and a pause is shown in the header', () => {
   const { head, body } = statusScreen(status, { columns: 80, rows: 24 });
-  assert.equal(head[0], '1 of 2 containers healthy, 1 of 2 nodes online, last run: 20 s ago');
-  assert.match(head.join(' '), /paused by anna 1 h ago .*nothing is/);
+  assert.equal(head[0], '1 of 2 guests healthy, 1 of 2 nodes online, last run: 20 s ago');
+  assert.match(head.join(' '), /paused by anna 1 h ago .*no automatic\s+action is taken/);
   assert.deepEqual(
-    body.flatMap((line) => /^(NODE|pve\d|CONTAINER|web|dns)\b/.exec(line)?.[1] ?? []),
-    ['NODE', 'pve1', 'pve2', 'CONTAINER', 'web', 'dns'],
+    body.flatMap((line) => /^(NODE|pve\d|GUEST|web|dns)\b/.exec(line)?.[1] ?? []),
+    ['NODE', 'pve1', 'pve2', 'GUEST', 'web', 'dns'],
   );
 });
 
@@ -72,13 +72,13 @@ test('before the first run, the header shows the commands to run instead of coun
     { columns: 200, rows: 24 },
   );
   assert.deepEqual(head, [
-    'last run: never (nothing has looked yet: `proxwarden check` looks now, and `proxwarden install` lets it run by itself)',
+    'last run: never (run `proxwarden check` to poll now, and `proxwarden install` to schedule runs)',
   ]);
 });
 
 test('many nodes do not push the guests off the screen', () => {
   const { body } = statusScreen(status, { columns: 80, rows: 6 });
-  assert.match(body[0] ?? '', /^CONTAINER/);
+  assert.match(body[0] ?? '', /^GUEST/);
 });
 
 test('a frame fills any number of rows, and scrolling stops at the last line', () => {

@@ -101,7 +101,7 @@ test('draws a failed step and unplanned steps, and omits steps that did not star
   ]);
   assert.match(lines[0] ?? '', /^dns: op-1 failed: /);
   assert.match(screen, /restore: disk full/);
-  assert.match(screen, /undo: copy: restored/);
+  assert.match(screen, /roll back copy: restored/);
   assert.doesNotMatch(screen, /start: /);
 });
 
@@ -150,8 +150,7 @@ test('operations of a batch are drawn in one list, the steps of each below it', 
     '  ✔ start: restored',
     '⚠ web: op-2',
     '  ✖ restore: disk full',
-    '  ↓ start (not needed)',
-    '  ✔ undo: copy: restored',
+    '  ✔ roll back copy: restored',
   ]);
   assert.deepEqual(lines, ['web: op-2 failed: disk full', 'dns: op-1 done: it runs']);
   assert.ok(
@@ -214,7 +213,7 @@ test('draws a planned step that runs after an unplanned one', async () => {
     step('start', 'step-done'),
     EVENTS['operation-ended'],
   ]);
-  assert.match(lastFrame(screen).join('\n'), /✔ restore #2: restored\n {2}✔ start: restored$/);
+  assert.match(lastFrame(screen).join('\n'), /✔ restore \(attempt 2\): restored\n {2}✔ start: restored$/);
 });
 
 test('shows a wait in the queue on the step that follows it', async () => {
@@ -227,8 +226,8 @@ test('shows a wait in the queue on the step that follows it', async () => {
     EVENTS['operation-ended'],
   ]);
   assert.match(screen, /restore: /);
-  assert.match(screen, /restore waits for its turn/);
-  assert.doesNotMatch(screen, /restore \(not needed|wait for turn/);
+  assert.match(screen, /restore \(queued\)/);
+  assert.doesNotMatch(screen, /restore \(not needed|wait for turn|wait in queue/);
 });
 
 test('a resumed operation shows what was done earlier', async () => {
@@ -239,7 +238,7 @@ test('a resumed operation shows what was done earlier', async () => {
     EVENTS['operation-ended'],
   ]);
   assert.deepEqual(lines, [ENDED]);
-  assert.match(screen, /dns: op-1 goes on after restore/);
+  assert.match(screen, /dns: op-1 resumed after restore/);
   assert.match(screen, /restore: done earlier/);
 });
 

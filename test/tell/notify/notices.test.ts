@@ -21,8 +21,8 @@ test('notifies of transitions, and never of single checks or steps', () => {
     'availability: down warning: dns is down | no answer',
     'operation-started: failover warning: dns: failover started | move it',
     'operation-ended: failover urgent: dns: failover FAILED | disk full',
-    'answers: failover info: dns answers again | it runs on pve2 as CT 1000101; it was down for 28 s',
-    'reconciled: returned warning: dns: ProxWarden has cleared up | kept down: done, nothing is left for you to do',
+    'answers: failover info: Resolved: dns is up | it runs on pve2 as CT 1000101. Downtime: 28 s.',
+    'reconciled: returned info: dns: fixed automatically | Done: kept down. No action is required.',
     'brake: brake info: dns: in maintenance | ',
   ]);
 });
@@ -48,14 +48,19 @@ function runs(needs: readonly (readonly Alert[])[], unsettled: readonly string[]
   });
 }
 
-const blocked: Alert = { key: 'blocked web', container: 'web', title: 'web needs you', text: 'no backup' };
+const blocked: Alert = {
+  key: 'container web',
+  container: 'web',
+  title: 'web requires action',
+  text: 'no backup',
+};
 
 test('an alert is sent at once, repeated on a schedule, and resolved', () => {
   const day = Array.from({ length: 300 }, (_, minute) => (minute >= 1 && minute < 290 ? [blocked] : []));
   assert.deepEqual(runs(day), [
-    '1 web needs you',
-    '241 web needs you, for 4 h, since 12:01',
-    '290 Over after 4 h 49 min: web needs you',
+    '1 web requires action',
+    '241 web requires action (for 4 h, since 12:01)',
+    '290 Resolved: web requires no action',
   ]);
 });
 
@@ -77,14 +82,19 @@ test('reports a gap of days between runs, but not a nightly break or a daily sch
   const gaps = (...hours: number[]) => noticeOfGap(hours.map((hour) => NOW + hour * HOUR));
   assert.deepEqual(
     gaps(0, 1, 2, 338).map(({ title, text }) => `${title}: ${text}`),
-    ['ProxWarden runs again, after 14 d: nothing was protected since its last run (2026-11-22 14:00)'],
+    [
+      'ProxWarden is running again after a gap of 14 d: no guest was monitored or protected between 2026-11-22 14:00 and now',
+    ],
   );
   assert.deepEqual([gaps(0), gaps(0, 1, 2, 14), gaps(0, 24, 48, 73)].flat(), []);
 });
 
 test('a restarted failure count does not resolve an alert', () => {
   const day = Array.from({ length: 300 }, (_, minute) => (minute % 60 < 3 ? [] : [blocked]));
-  assert.deepEqual(runs(day, ['web']), ['3 web needs you', '243 web needs you, for 4 h, since 12:03']);
+  assert.deepEqual(runs(day, ['web']), [
+    '3 web requires action',
+    '243 web requires action (for 4 h, since 12:03)',
+  ]);
 });
 
 test('a delayed alert is sent only if it lasts, and is not resolved if it was never sent', () => {
@@ -166,9 +176,9 @@ test('an alert is sent at most once per interval, whatever other alerts and the 
 });
 
 test('combines the notifications for several guests of one node, with the advice once', () => {
-  const next = 'make sure that pve1 is off, then type `proxwarden fence confirm pve1`';
+  const next = 'make sure that pve1 is off, then run `proxwarden fence confirm pve1`';
   const needs = (container: string) =>
-    about(`${container} needs you`, {
+    about(`${container} requires action`, {
       container,
       at: NOW + 1000,
       topic: 'needs-person',
@@ -183,11 +193,11 @@ test('combines the notifications for several guests of one node, with the advice
     needs('web'),
     needs('dns'),
   ]);
-  assert.equal(title, 'web and dns are down, need you');
+  assert.equal(title, 'web and dns are down, require action');
   assert.deepEqual(text.split('\n'), [
     '12:00 web and dns are down',
     '  node pve1 is offline',
-    '12:00 web and dns need you',
+    '12:00 web and dns require action',
     '  web: nothing proves that web is off',
     '  dns: nothing proves that dns is off',
     `  → ${next}`,
@@ -195,8 +205,11 @@ test('combines the notifications for several guests of one node, with the advice
 });
 
 test('the recovery of a guest replaces the resolution of its alert in the title', () => {
-  const over = about('Over after 2 min: web needs you', { topic: 'needs-person', urgency: 'info' });
-  assert.equal(composeMessage([about('web is up again', { topic: 'up' }), over]).title, 'web is up again');
+  const over = about('Resolved: web requires no action', { topic: 'needs-person', urgency: 'info' });
+  assert.equal(
+    composeMessage([about('Resolved: web is up', { topic: 'up' }), over]).title,
+    'Resolved: web is up',
+  );
   assert.equal(composeMessage([over]).title, over.title);
 });
 

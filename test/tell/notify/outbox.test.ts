@@ -93,14 +93,17 @@ test('a failed notification is retried with backoff across processes until the n
     const run = b.notifier();
     await run.flush();
     for (const why of run.failures()) {
-      assert.equal(why, 'phone (exec) was not told: it ended with 1: no network');
+      assert.equal(why, 'cannot notify phone (exec): the program exited with code 1: no network');
       attempts.push(minute);
     }
     b.wait(MINUTE);
   }
   assert.deepEqual(attempts, [0, 1, 3, 8, 23]);
   assert.deepEqual(b.told, ['log: web is down'], 'the other target was not held up');
-  assert.equal(b.outbox.waiting()[0]?.failure, 'phone (exec) was not told: it ended with 1: no network');
+  assert.equal(
+    b.outbox.waiting()[0]?.failure,
+    'cannot notify phone (exec): the program exited with code 1: no network',
+  );
   b.broken.clear();
   b.wait(60 * MINUTE);
   await b.notifier().flush();
@@ -141,7 +144,7 @@ test('a full outbox drops the least urgent notifications first, and all expire a
   b.wait(73 * 60 * MINUTE);
   await run.flush();
   assert.deepEqual(b.outbox.waiting(), []);
-  assert.ok(run.failures().includes('phone was never told: down 149'));
+  assert.ok(run.failures().includes('gave up notifying phone of "down 149"'));
 });
 
 test('drops the notifications of targets that were removed from the inventory', async (t) => {
@@ -167,7 +170,10 @@ test('a corrupt outbox is reported and left unchanged, and does not stop the run
   run.add([about('web is down')]);
   await run.flush();
   const said = run.failures();
-  assert.match(said[0] ?? '', /^nobody is told of "web is down": outbox .*outbox\.json is corrupt/);
+  assert.match(
+    said[0] ?? '',
+    /^cannot queue the notification "web is down": outbox .*outbox\.json is corrupt/,
+  );
   assert.equal(readFileSync(join(b.dir, 'outbox.json'), 'utf8'), '{"version": 1, "wai');
 });
 

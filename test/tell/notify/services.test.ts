@@ -163,7 +163,7 @@ test('exec: passes the message to the program, and reports its failure', async (
   );
   await assert.rejects(send(to), {
     name: 'FailedError',
-    message: 'exec (exec) was not told: it ended with 3: web: failover FAILED',
+    message: 'cannot notify exec (exec): the program exited with code 3: web: failover FAILED',
   });
 });
 
@@ -227,14 +227,14 @@ test('email: sends nothing without TLS or with an untrusted certificate', async 
   const none = await mailServer(t, 'none');
   await assert.rejects(send(target(t, email(`smtp://127.0.0.1:${none.port}`))), {
     name: 'FailedError',
-    message: /^email \(email\) was not told: .*STARTTLS/i,
+    message: /^cannot notify email \(email\): .*STARTTLS/i,
   });
   const login = ', user: anna, password: env:T';
   for (const kind of ['starttls', 'smtps'] as const) {
     const { port, mails } = await mailServer(t, kind);
     const scheme = kind === 'smtps' ? 'smtps' : 'smtp';
     await assert.rejects(send(target(t, email(`${scheme}://127.0.0.1:${port}`, login)), { T: KEY }), {
-      message: /^email \(email\) was not told: .*certificate/i,
+      message: /^cannot notify email \(email\): .*certificate/i,
     });
     assert.deepEqual(mails, []);
   }
@@ -280,7 +280,7 @@ test('email: sends the login and the mail only to the certificate that the inven
       ],
     );
     await assert.rejects(send(to(tls.bad), { T: KEY }), {
-      message: /^email \(email\) was not told: its certificate fingerprint is .*, the inventory pins /,
+      message: /^cannot notify email \(email\): its certificate fingerprint is .*, but the inventory pins /,
     });
     assert.deepEqual([mails, logins()], [[], 2]);
   }
@@ -307,7 +307,7 @@ test('self-hosted services get notifications only with the certificate that the 
     await assert.rejects(send(target(t, way(tls.bad)), { T: KEY }), /its certificate fingerprint is/);
     await assert.rejects(
       send(target(t, way('{}')), { T: KEY }),
-      /self-signed certificate; if that server is yours, name its certificate: tls: /,
+      /self-signed certificate; if you trust this server, pin its certificate with tls: /,
     );
   }
   assert.deepEqual(heard, []);
@@ -316,7 +316,7 @@ test('self-hosted services get notifications only with the certificate that the 
 test('detects a rejection in the body of a 200 response', async (t) => {
   const { port } = await web(t, 200, '{"ok":false,"error":"channel_not_found"}');
   await assert.rejects(send(target(t, `webhook: "http://127.0.0.1:${port}/"`)), {
-    message: 'webhook (webhook) was not told: it answers "channel_not_found"',
+    message: 'cannot notify webhook (webhook): the service responded "channel_not_found"',
   });
 });
 
@@ -324,17 +324,17 @@ test('reports a refused connection or an error response in one sentence, without
   const refused = await closedPort();
   await assert.rejects(send(target(t, `webhook: "http://127.0.0.1:${refused}/"`)), {
     name: 'FailedError',
-    message: /^webhook \(webhook\) was not told: .*(ECONNREFUSED|refused)/,
+    message: /^cannot notify webhook \(webhook\): .*(ECONNREFUSED|refused)/,
   });
   const { port } = await web(t, 403, 'forbidden: \u001b[31mbad token');
   await assert.rejects(send(target(t, 'slack: env:T'), { T: `http://127.0.0.1:${port}/${KEY}` }), {
-    message: 'slack (slack) was not told: it answers 403: forbidden: bad token',
+    message: 'cannot notify slack (slack): HTTP 403 (forbidden: bad token)',
   });
   await assert.rejects(send(target(t, 'slack: env:T'), { T: KEY }), {
-    message: 'slack (slack) was not told: its secret holds no http(s) URL',
+    message: 'cannot notify slack (slack): the secret does not contain an http(s) URL',
   });
   await assert.rejects(send(target(t, 'slack: env:T')), {
-    message: /the environment variable T, which the inventory names for a secret, is not set/,
+    message: /the environment variable T, which the inventory references as a secret, is not set/,
   });
 });
 
@@ -359,7 +359,7 @@ test('times out if a server never responds or sends one byte a second', { timeou
   ])
     await assert.rejects(deliver(target(t, to), MESSAGE, { ...runtime, clock }), {
       name: 'FailedError',
-      message: /was not told: no answer within 10 s/,
+      message: /^cannot notify .*: no response within 10 s/,
     });
   await eventually(
     'connections are closed',

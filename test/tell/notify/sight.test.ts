@@ -21,8 +21,8 @@ test('a lost quorum is not blamed on the network of the ProxWarden host', () => 
   const cut = world();
   cut.observation.canaries.splice(0, 2, probeOf('silent'), probeOf('silent'));
   for (const endpoint of cut.view.endpoints) endpoint.ok = false;
-  assert.match(told(cut, [problem]) ?? '', /see to the network of the machine that it runs on; cluster/);
-  assert.match(told(world(), []) ?? '', /see to the network/);
+  assert.match(told(cut, [problem]) ?? '', /check the network of the ProxWarden host; cluster/);
+  assert.match(told(world(), []) ?? '', /check the network/);
 });
 
 test('the lost quorum of the last of two nodes is reported once, with the blocked guest', () => {
@@ -38,6 +38,6 @@ test('the lost quorum of the last of two nodes is reported once, with the blocke
     alertsOf({ observation, state, problems, decisions, outcomes: [], findings: [] }, inventory, NOW).map(
       ({ title }) => title,
     );
-  assert.deepEqual(titles([blocked]), ['dns needs you']);
-  assert.deepEqual(titles([]), ["ProxWarden can't look after your services"]);
+  assert.deepEqual(titles([blocked]), ['dns requires action']);
+  assert.deepEqual(titles([]), ['ProxWarden cannot monitor your guests']);
 });

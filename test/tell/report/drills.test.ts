@@ -29,14 +29,14 @@ test('lists only protected guests, failed and untested ones first', () => {
 
 test('the page shows the time, result and duration of each test restore, and the untested guests', () => {
   const text = drillsMarkdown(INPUT);
-  assert.match(text, /^- service answered: \*\*1\*\* of 4 that are protected$/m);
+  assert.match(text, /^- passed their checks: \*\*1\*\* of 4 protected guests$/m);
   assert.match(
     text,
-    /^- \*\*db\*\*: its \\\| disk is &lt;b>gone&lt;\/b> \(2026-11-22 11:00:00\)\. Before that: passed 2026/m,
+    /^- \*\*db\*\*: its \\\| disk is &lt;b>gone&lt;\/b> \(2026-11-22 11:00:00\)\. Last passed: 2026/m,
   );
   assert.match(text, /^- \*\*files\*\*: its hookscript would run as root \(/m);
   assert.match(
     text,
-    /^\| web \| 2026-11-22 12:00:00 \| answers \| 31 s \| 3 s \| 14 s \| nas:backup\/x\.tar\.zst \(.*\) \| pve2 \| – \| op-1 \|$/m,
+    /^\| web \| 2026-11-22 12:00:00 \| passed \| 31 s \| 3 s \| 14 s \| nas:backup\/x\.tar\.zst \(.*\) \| pve2 \| – \| op-1 \|$/m,
   );
 });

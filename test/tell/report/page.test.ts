@@ -146,7 +146,7 @@ test('the page fetches nothing, is readable, and is accessible by keyboard', { s
       has('image', /^web: hourly latency, up to \d+ ms$/),
   );
   await press(browser, 'Tab');
-  assert.equal(await browser.evaluate('document.activeElement.textContent'), 'Skip to the containers');
+  assert.equal(await browser.evaluate('document.activeElement.textContent'), 'Skip to the guests');
   assert.ok(
     await browser.evaluate('document.activeElement.getBoundingClientRect().left >= 0'),
     'visible when focused',

@@ -38,10 +38,7 @@ test('lists guests with problems first, with health, location, latency, availabi
   const of = (name: string) => report.containers.find((c) => c.container === name) ?? assert.fail(name);
   assert.deepEqual([of('web').verdict, of('web').latencyMs], ['unhealthy', null]);
   assert.deepEqual([of('database').current?.epoch, of('database').where], [1, 'pve2/1000102@1']);
-  assert.deepEqual(
-    [of('mail').backup.kind, of('mail').backup.text],
-    ['old', '1 d 16 h old, at most 1 d accepted'],
-  );
+  assert.deepEqual([of('mail').backup.kind, of('mail').backup.text], ['old', '1 d 16 h old, limit 1 d']);
   assert.equal(of('dns').backup.kind, 'fresh');
   assert.deepEqual(
     ['dns', 'git', 'vpn', 'photos'].map((name) => of(name).nodeDies?.outcome),
@@ -146,7 +143,7 @@ test('each node shows its power state, and what happens to its guests if it fail
   const [pve1] = report.nodes;
   assert.deepEqual(
     [pve1?.state, pve1?.power?.power, pve1?.detail],
-    ['online', 'on', 'if it dies: dns moves by itself'],
+    ['online', 'on', 'if it fails: dns fails over automatically'],
   );
   assert.match(reportPage(report), /<th role="rowheader" scope="row">pve1<\/th>/);
   assert.match(reportMarkdown(report), /\| pve1 \| online \| on \|/);
@@ -222,7 +219,7 @@ test('every metric has one help text and one block, and the rules use only exist
 test('a manually stopped guest stays stopped when its node fails', () => {
   const why = 'stopped by root@pam (qmstop)';
   const audit = report.audit.map((nodeAudit) => ({ ...nodeAudit, off: [{ container: 'desk', why }] }));
-  const text = `desk is off, and stays off when ${audit[0]?.node ?? ''} dies: ${why}.`;
+  const text = `desk is stopped, and would stay stopped if ${audit[0]?.node ?? ''} failed: ${why}.`;
   for (const shown of [
     { ...report, audit },
     { ...report, audit: audit.slice(0, 1).map((one) => ({ ...one, containers: [] })) },
