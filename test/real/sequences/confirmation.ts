@@ -20,7 +20,7 @@ export const defaultAlert = new Sequence(
       await proxwarden.pollUntil('the alert is sent', find);
       assert.deepEqual(find()?.containers.toSorted(), ['db', 'web']);
       const [, advised = ''] =
-        /a failover loses \d.* of data[^`]*`proxwarden ([^`]+)`$/s.exec(find()?.text ?? '') ?? [];
+        /a failover would lose \d.* of data[^`]*`proxwarden ([^`]+)`$/s.exec(find()?.text ?? '') ?? [];
       assert.equal(advised, `failover --node ${home}`);
       return advised;
     });
@@ -48,7 +48,7 @@ export const misreportingPlug = new Sequence(
     await step('a plug that reports off while its node responds is distrusted', async () => {
       cluster.bypassPlug(home, true);
       await proxwarden.pollUntil('the alert is sent', () =>
-        proxwarden.notifications.some(({ title }) => title === `the fence of ${home} is distrusted`),
+        proxwarden.notifications.some(({ title }) => title === `the fence device of ${home} is distrusted`),
       );
     });
 
@@ -70,7 +70,7 @@ export const misreportingPlug = new Sequence(
       await proxwarden.pollUntil('web is healthy', ({ code }) => code === 0);
       await proxwarden.run(`rehearse ${home}`, {
         answers: [
-          [/to begin/, home],
+          [/to start:/, home],
           [/Press Enter/, ''],
         ],
       });

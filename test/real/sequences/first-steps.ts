@@ -16,14 +16,14 @@ export const firstSteps = new Sequence('first-steps', { access: ['token'] }, asy
     const { output } = await proxwarden.run(['init', '--token-file', proxwarden.tokenFile], {
       answers: [
         // Nothing may be installed on this machine. For the same reason, no pattern matches every question.
-        [/Install it|Show the command|act by itself|Add smart plugs/, 'no'],
+        [/Install the|Show the command|Enable automatic failover|Add smart plugs/, 'no'],
         [/Where should alerts go/, 'none'],
         [/Address of one node/, site.nodes[0]?.address ?? ''],
-        [/Is it the same there/, 'yes'],
+        [/Does the fingerprint match/, 'yes'],
         [/Password of root/, password],
         [/backups.*\(.*,/, site.storage.backup],
         [/disks.*\(.*,/, site.storage.local],
-        [/Make it|Create the job|Mend it now|Try it now/, 'yes'],
+        [/Apply these changes|Create the|Fix this now|Run the test restore/, 'yes'],
       ],
     });
     assert.ok(!output.includes(password));
@@ -36,7 +36,7 @@ export const firstSteps = new Sequence('first-steps', { access: ['token'] }, asy
   await t.step('uninstall --cluster', async () => {
     const answers = [
       [/Password of root/, password],
-      [/Remove it/, 'yes'],
+      [/Proceed with the removal/, 'yes'],
     ] as const;
     await proxwarden.run('uninstall --cluster', { answers });
     assert.ok(!(await cluster.column('/access/users', 'userid')).includes('proxwarden@pve'));

@@ -29,7 +29,7 @@ async function untilRestoring({ cluster, sleep, isReal }: Context, node: string)
   await sleep(isReal ? 5 : 0.5);
 }
 
-/** Polls until the remains are gone. With a token alone that takes the commands that ProxWarden names. */
+/** Polls until the leftovers are gone. With a token alone that takes the commands that ProxWarden names. */
 async function clearRemains(
   { cluster, proxwarden, access }: Context,
   node: string,
@@ -37,9 +37,9 @@ async function clearRemains(
 ): Promise<void> {
   if (access === 'token') {
     const advice = new RegExp(
-      `left over from the restore.*\`(pct unlock ${vmid})\`, \`(pct destroy ${vmid}[^\`]*)\``,
+      `left over from the interrupted restore.*\`(pct unlock ${vmid})\` and \`(pct destroy ${vmid}[^\`]*)\``,
     );
-    const { output } = await proxwarden.pollUntil('the remains are reported', (run) =>
+    const { output } = await proxwarden.pollUntil('the leftovers are reported', (run) =>
       advice.test(run.output),
     );
     const [, unlock = '', destroy = ''] = advice.exec(output) ?? [];
@@ -47,7 +47,7 @@ async function clearRemains(
     await proxwarden.run('check-and-failover', { exit: 4 });
     await cluster.root(node, destroy, () => cluster.call('DELETE', `/nodes/${node}/lxc/${vmid}`));
   }
-  await proxwarden.pollUntil('all is in order', ({ code }) => code === 0);
+  await proxwarden.pollUntil('the run is healthy', ({ code }) => code === 0);
   assert.ok((await cluster.guests()).every((guest) => guest.vmid !== vmid));
 }
 
@@ -111,7 +111,7 @@ export const interruptedQuorum = new Sequence('interrupted-quorum', { topologies
     await web.expect({ node: home, vmid: web.vmid, marker: 'after the backup' });
   });
 
-  await step('the remains are deleted', async () => {
+  await step('the leftovers are deleted', async () => {
     await cluster.powerOn(third);
     await cluster.untilOnline();
     await clearRemains(t, target, FIRST_COPY + web.vmid);
@@ -133,11 +133,11 @@ export const interruptedReboot = new Sequence(
       await untilRestoring(t, target);
       await cluster.crash(target);
       await cluster.powerOn(target);
-      assert.doesNotMatch((await move.ended).output, /another runner/);
+      assert.doesNotMatch((await move.ended).output, /another ProxWarden host/);
       await web.expect({ node: home, vmid: web.vmid, marker: 'web' });
     });
 
-    await step('the remains are deleted', async () => {
+    await step('the leftovers are deleted', async () => {
       await cluster.untilOnline();
       await clearRemains(t, target, FIRST_COPY + web.vmid);
     });
@@ -165,7 +165,7 @@ export const interruptedDelnode = new Sequence(
       await web.expect({ node: home, vmid: web.vmid, marker: 'web' });
     });
 
-    await step('the command that deletes the remains is named', async () => {
+    await step('the command that deletes the leftovers is named', async () => {
       await proxwarden.pollUntil('it is named', ({ output }) => output.includes(`rm ${config}`));
     });
 

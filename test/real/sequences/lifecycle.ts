@@ -38,7 +38,7 @@ export const lifecycle = new Sequence('lifecycle', {}, async (t) => {
 
   await step('rehearsal', async () => {
     const answers = [
-      [/to begin/, home],
+      [/to start:/, home],
       [/Press Enter/, ''],
     ] as const;
     await proxwarden.run(`rehearse ${home}`, { answers, exit: needsOperator(t) ? EXIT.blocked : EXIT.ok });

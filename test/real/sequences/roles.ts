@@ -139,7 +139,7 @@ export const failbackBreaksOff = new Sequence(
       await web.expect({ node: other, marker: 'while away' });
     });
 
-    await step('the remains only have to be unlocked', async () => {
+    await step('the leftovers only have to be unlocked', async () => {
       await cluster.powerOn(home);
       await cluster.untilOnline();
       const { output } = await proxwarden.run('check-and-failover', { exit: 'any' });

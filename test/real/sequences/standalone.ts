@@ -50,7 +50,7 @@ export const pair = new Sequence('pair', { topologies: ['standalone'] }, async (
   await step('rehearsal', async () => {
     const since = t.now();
     const answers = [
-      [/to begin/, home],
+      [/to start:/, home],
       [/Press Enter/, ''],
     ] as const;
     await proxwarden.run(`rehearse ${home}`, { answers });
