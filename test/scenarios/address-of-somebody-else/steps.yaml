@@ -5,4 +5,4 @@
 - expect running web on pve1
 - expect exit 4
 - expect 1 calls of /status.shutdown/
-- 'expect said /something else answers its check/'
+- expect said /the check reaches another machine/

@@ -12,7 +12,7 @@
 - expect exit 4
 - expect running web on pve1
 - expect 2 calls of /shutdown/
-- expect said /the source would be stopped for nothing/
+- expect said /so the backup would fail/
 - drain nas
 - fix web
 - run status

@@ -12,4 +12,4 @@
 - unmount nas
 - run backup list db
 - expect exit 1
-- 'expect said /through pve2 and pve3.*pve1 does not answer/'
+- expect said /through pve2 and pve3.*pve1 does not respond/

@@ -7,14 +7,14 @@
 - run check-and-failover &
 - wait 40s
 - cron
-- 'expect said /mail: wait: turn: web is being restored on pve2 and db is next, the limit is 1/'
+- 'expect said /mail: wait: turn: web is being restored on pve2 and db is next, and the limit is 1/'
 - expect exit 3
 - expect 1 calls of /POST .nodes.pve2.lxc /
 - join
 - expect exit killed
 - cron
-- 'expect said /db: restore: the running task .* is adopted/'
-- 'expect said /mail: wait for turn: others were being restored for/'
+- 'expect said /db: restore: following the existing task/'
+- 'expect said /mail: wait for turn: waited .* for other restores/'
 - expect running web on pve2
 - expect running db on pve2
 - expect running mail on pve2

@@ -3,7 +3,7 @@
 - expect finding restore-blocked
 - run failover web --planned
 - expect exit 4
-- expect said /names no bridge/
+- expect said /has no bridge in the inventory/
 - inventory named.yaml
 - expect audit web stays-down
 - expect finding restore-blocked

@@ -31,6 +31,6 @@
 - run backup web
 - cron
 - expect vmid 101 on pve1
-- expect said /older copies are kept until you delete them. CT 101 on pve1/
+- expect said /old copies are kept until you delete them. CT 101 on pve1/
 - expect vmid 2000101 on pve3
 - expect running web on pve2

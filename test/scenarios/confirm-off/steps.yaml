@@ -9,7 +9,7 @@
 - expect exit 2
 - run failover web --confirm-off pve1
 - expect exit 4
-- expect said /has power/
+- expect said /fence (device )?reports power on/
 - expect no calls
 - run failover web --confirm-off pve1 --despite-power
 - expect running web on pve2

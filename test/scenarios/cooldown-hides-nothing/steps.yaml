@@ -8,11 +8,11 @@
 - run maintenance --node attic/pve1 --for 30m
 - cron 2
 - run status
-- expect said /no node can take it/
+- expect said /no target node is available/
 - expect not said /the cooldown is/
 - kill pve1
 - cron
 - run status
-- expect said /attic can.t be seen/
+- expect said /attic is unreachable/
 - expect not said /the cooldown is/
 - expect running web on pve2

@@ -12,4 +12,4 @@
 - cron 2
 - wait 24h
 - cron
-- 'expect said /db: the last test failed/'
+- 'expect said /db: the last test restore failed/'

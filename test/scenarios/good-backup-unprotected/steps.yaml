@@ -2,5 +2,5 @@
 - break web
 - cron 7
 - expect exit 4
-- expect said /the last one from before the outage/
+- expect said /the last backup from before the outage/
 - expect running web on pve1

@@ -3,7 +3,7 @@
 - break web
 - cron 8
 - expect running web on pve1
-- expect said /pve1 is making a backup of guest 110/
+- expect said /pve1 is running a backup of guest 110/
 - kill pve2
 - cron 4
 - expect running db on pve3

@@ -24,7 +24,7 @@ export class Log {
   /** Adds a message from `at` (epoch ms of the lab). Further lines are aligned. */
   add(at: number, who: string, said: string): void {
     const text = who !== 'err' || this.#gates ? said : said.replaceAll(/\n {2}pass {2}.*/g, '');
-    this.#plan = /^plan ([0-9a-f]{12}), holds/.exec(text)?.[1] ?? this.#plan;
+    this.#plan = /^to execute this plan .* --plan ([0-9a-f]{12})/.exec(text)?.[1] ?? this.#plan;
     const lines = this.#normal(text).split('\n');
     lines.forEach((line, index) => {
       const head = index === 0 ? `${since(at).padEnd(9)} ${who.padEnd(5)}` : ' '.repeat(15);
@@ -72,7 +72,6 @@ export class Log {
         /vzdump-(?:lxc|qemu)-(\d+)-(\d{4})_(\d\d)_(\d\d)-(\d\d)_(\d\d)_(\d\d)\.(?:tar|vma)\.zst/g,
         archiveName,
       )
-      .replaceAll(/(noted: |confirmed by )\S+(?= says|\)| )/g, '$1SOMEBODY')
       .replaceAll(/\b(process|pid) \d+ on \S+/g, '$1 N on HOST');
   }
 

@@ -85,7 +85,7 @@ function looks({ containers, clusters }: ReturnType<typeof namesOf>): Readonly<R
     container,
     cluster: String.raw`(?<=\b(?:cluster|in) )home\b|\b(?:${[...clusters, 'attic'].join('|')})\b`,
     storage: String.raw`\b(?:nas|pbs)\b(?!:\S)`,
-    fence: String.raw`\b(?:http|manual|all|ha-watchdog)(?= (?:says|fence|has read)\b)`,
+    fence: String.raw`\b(?:http|manual|all|ha-watchdog)(?= (?:reports|fence)\b)`,
     user: String.raw`[\w.-]+@[\w.-]+(?:![\w-]+)?|\banna\b`,
     file: String.raw`(?<![\w.])/(?:inventory|state-\w+|etc/pve/proxwarden)(?:/[^\s,;:)]+)*(?::\d+)*`,
     time: String.raw`\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d(?::\d\d)?(?:\.\d+)?Z?)?|\b\d\d:\d\d(?::\d\d)?\b`,
@@ -93,7 +93,6 @@ function looks({ containers, clusters }: ReturnType<typeof namesOf>): Readonly<R
     age: `${AGE}(?: ${AGE})*`,
     address: String.raw`\b\d+\.\d+\.\d+\.\d+(?::\d+)?\b`,
     count: String.raw`\b\d+ of \d+\b`,
-    proof: String.raw`\bP[0-3]\b`,
     entry: String.raw`\b(?:ct|vm):\d+|\bpw-guard-[\w-]+`,
     n: String.raw`(?<==)(?:true|false)\b|(?<![\w.-])#?\d+(?:[.,/]\d+)*(?!\w)`,
   };

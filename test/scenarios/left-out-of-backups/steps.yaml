@@ -1,7 +1,7 @@
 - cron
 - run failover web --planned
 - expect exit 4
-- expect said /vzdump.conf of pve1 leaves .var.lib.docker out of every backup/
+- expect said /vzdump.conf on pve1 excludes .var.lib.docker from every backup/
 - expect no calls
 - expect running web on pve1
 - inventory accepted.yaml

@@ -7,7 +7,7 @@
 - expect nothing runs of db
 - run status
 - cron
-- expect said /maintenance of db by anna is over/
+- expect said /maintenance of db \(set by anna\) has ended/
 - expect failures db 1
 - cron 2
 - expect running db on pve2

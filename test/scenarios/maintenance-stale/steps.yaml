@@ -16,7 +16,7 @@
 - expect no calls
 - inventory without-db.yaml
 - cron
-- expect said /maintenance of db by anna is cleared/
+- expect said /maintenance of db \(set by anna\) was cleared/
 - run maintenance end web
 - run maintenance end web
 - cron 3

@@ -1,6 +1,6 @@
 - cron
 - run doctor
-- expect said /ok +credential +proxwarden@pve!ha +holds what is needed/
+- expect said /ok +credential +proxwarden@pve!ha +has the required privileges/
 - kill pve1
 - cron 4
 - expect exit 0

@@ -5,8 +5,8 @@
 - at 10.0.0.11:0 ok
 - cron 3
 - expect exit 4
-- expect said /10.0.0.11 answers a ping/
-- expect said /so it is not powered off/
+- expect said /10.0.0.11 responds to ping/
+- expect said /so it will not be fenced/
 - cron 2
 - expect power pve1 off
 - expect no calls

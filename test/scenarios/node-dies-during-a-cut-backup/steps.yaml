@@ -3,6 +3,6 @@
 - run backup web
 - kill pve1
 - cron
-- expect said /pve1 is offline, and the task has ended with it/
+- expect said /pve1 is offline, so the task is no longer running/
 - cron
 - expect running web on pve2

@@ -5,4 +5,4 @@
 - 'before /POST .nodes.pve2.lxc.1000101.status.start/: at 10.0.0.101:80 lab'
 - cron
 - expect running web on pve2
-- expect not said /believed dead, but/
+- expect not said /appears to be down, but/

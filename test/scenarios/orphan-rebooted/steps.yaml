@@ -11,7 +11,7 @@
 - mend pve1
 - wait 5s
 - cron
-- expect said /pve1 has been asked to reboot/
+- expect said /requested a reboot of pve1/
 - expect 1 calls of /POST .nodes.pve1.status command=reboot/
 - cron 2
 - expect exit 0

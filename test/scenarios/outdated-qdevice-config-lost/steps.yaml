@@ -21,7 +21,7 @@
 - expect not said /forget-copy/
 - run reconcile --disks
 - expect exit 5
-- expect said /1000101.* on pve2, .* which no config names/
+- expect said /1000101.* on pve2, .* not referenced by any config/
 - cron
 - expect running web on pve1
 - put the saved config back

@@ -11,7 +11,7 @@
 - expect exit 4
 - expect no calls
 - cron
-- expect said /the pause by anna is over/
+- expect said /the pause set by anna has ended/
 # The pause comes later, but before any irreversible step, so the earlier steps are rolled back.
 - 'before /POST .cluster.ha.resources /: run pause &'
 - cron 2

@@ -3,13 +3,13 @@
 - kill pve1
 - cron 3
 - expect said /pvesm set pbs --fingerprint 76.30/
-- expect not said /make one/
+- expect not said /create a backup/
 - server pbs offline
 - cron
-- expect not said /make one/
+- expect not said /create a backup/
 - server pbs silent
 - cron
-- expect not said /make one/
+- expect not said /create a backup/
 - expect nothing runs of web
 - server pbs well
 - cron

@@ -2,9 +2,9 @@
 - 'api POST /nodes/pve1/vzdump vmid=101 storage=pbs mode=snapshot'
 - wait 30s
 - run backup list web
-- expect said /not finished/
+- expect said /incomplete/
 - kill pve1
 - cron 3
-- 'expect said /not   pbs:backup.ct.101.2026-11-22T12:00:00Z: not finished/'
+- 'expect said /rejected  pbs:backup.ct.101.2026-11-22T12:00:00Z: incomplete/'
 - expect running web on pve2
 - run backup list web

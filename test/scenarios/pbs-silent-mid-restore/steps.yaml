@@ -3,5 +3,5 @@
 - 'in 4m: server pbs silent'
 - 'in 9m: server pbs well'
 - cron 3
-- expect said /silent for a minute/
+- expect said /has not responded for a minute/
 - expect running web on pve2

@@ -1,7 +1,7 @@
 - cron
 - plug pve1 bypassed
 - cron
-- expect mail /the fence of pve1 is distrusted/
+- expect mail /the fence device of pve1 .*is not trusted/
 - cut pve1
 - cron 5
 - expect exit 4
@@ -12,7 +12,7 @@
 - wait 1m
 - cron 3
 - run doctor
-- expect said /reported off while the node responded/
+- expect said /reported power off while the node responded/
 - rehearse pve1
 - expect exit 0
 - cron 3

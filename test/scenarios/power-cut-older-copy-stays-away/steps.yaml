@@ -11,4 +11,4 @@
 - cron
 - expect running db on pve2
 - expect running mail on pve2
-- expect said /web could not be started before it/
+- expect said /web could not be started first/

@@ -4,5 +4,5 @@
 - kill pve1
 - cron 3
 - expect running web on pve3
-- 'expect said /not   home\/pve2: it is offline/'
+- 'expect said /rejected  home\/pve2: the node is offline/'
 - expect exit 0

@@ -1,12 +1,12 @@
 - cron
 - run backup web
 - expect exit 0
-- expect said /as its retention keeps/
+- expect said /has reached its retention limit/
 - expect 7 backups of 101
 - wait 20s
 - kill pve1
 - cron 3
-- expect said /could not be protected from being pruned/
+- expect said /could not be protected from pruning/
 - expect running web on pve2
 - expect answers web
 - expect 5 protected backups

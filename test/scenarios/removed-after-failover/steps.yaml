@@ -21,7 +21,7 @@
 - expect exit 4
 - expect onboot 101 off
 - expect running web on pve2
-- expect said /keep CT 101 on pve1 down/
+- expect said /keep CT 101 on pve1 stopped/
 - run forget web --dry-run
 - expect exit 3
 - run forget web
@@ -31,7 +31,7 @@
 - expect not said /web:/
 - wait 5s
 - run status
-- expect not said /not in the inventory/
+- expect not said /(not|no longer) in the inventory/
 - inventory inventory.yaml
 - cron
 - expect exit 0

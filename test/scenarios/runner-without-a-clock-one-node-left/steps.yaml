@@ -3,7 +3,7 @@
 - kill pve1
 - cron 6
 - expect nothing runs of web
-- expect said /clocks right/
+- expect said /correct the clocks/
 - clock +7h
 - cron 6
 - expect running web on pve2

@@ -15,6 +15,6 @@
 - expect copies web 1
 - expect no error of web
 - run reconcile --disks
-- expect said /disk-0.raw on pve1, .*, which no config names/
-- expect said /disk-0.raw on pve3, .*, which no config names/
+- expect said /disk-0.raw on pve1, .*, not referenced by any config/
+- expect said /disk-0.raw on pve3, .*, not referenced by any config/
 - expect not said /disk-1.raw/

@@ -19,4 +19,4 @@
 - expect copies web 1
 - run reconcile --disks
 - expect exit 0
-- expect said /local:101.vm-101-disk-0.raw on pve1, .*, which no config names/
+- expect said /local:101.vm-101-disk-0.raw on pve1, .*, not referenced by any config/

@@ -16,7 +16,7 @@
 - wait 40s
 - cron
 - expect onboot 101@pve1 off
-- expect said /keep CT 101 on pve1 down/
+- expect said /keep CT 101 on pve1 stopped/
 - expect running web on pve2
 - cron
 - expect exit 0

@@ -4,13 +4,13 @@
 - expect exit 0
 - wait 24h
 - cron
-- expect said /still stopped by hand/
+- expect said /manually stopped/
 - cron
-- expect not said /still stopped by hand/
+- expect not said /manually stopped/
 - run status web
 - wait 24h
 - cron
-- expect said /still stopped by hand, for 2 d/
+- expect said /manually stopped for 2 d/
 - start 101 by hand
 - cron
 - crash 101

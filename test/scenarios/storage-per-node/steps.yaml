@@ -1,12 +1,12 @@
 - run doctor
-- expect not said /is not there/
+- expect not said /was not found/
 - run drill web
 - expect exit 0
 - run standby refresh dns
 - expect exit 0
 - cron
 - run audit
-- expect not said /is not there|stays? down/
+- expect not said /was not found|stays? down/
 - wait 20s
 - kill pve1
 - cron 5

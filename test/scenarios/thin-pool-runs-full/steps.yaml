@@ -5,5 +5,5 @@
 - kill pve1
 - cron 3
 - expect damaged guests 110
-- expect said /mail .*local-lvm on pve2 probably ran full/
+- expect said /mail .*local-lvm on pve2 probably filled up/
 - expect running home on pve3

@@ -5,16 +5,16 @@
 - revive pve2
 - wait 30s
 - cron
-- 'expect said /pve2 refuses connections, as a node does that has booted without quorum → power on the nodes that do not respond/'
+- expect said /pve2 refuses connections, which is typical of a node that booted without quorum → power on the nodes that do not respond/
 - link of pve1 cut
 - kill pve2
 - revive pve2
 - revive pve1
 - wait 30s
 - cron
-- "expect said /pve1 and pve2 refuse connections: .* don't hear each other/"
+- 'expect said /pve1 and pve2 refuse connections: .* cannot reach each other/'
 - cron
-- "expect said /pve1 and pve2 don't hear each other, so none of them has quorum/"
+- expect said /pve1 and pve2 cannot reach each other, so none of them has quorum/
 - link of pve1 mended
 - wait 30s
 - cron 2

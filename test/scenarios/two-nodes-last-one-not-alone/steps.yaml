@@ -13,11 +13,11 @@
 - wait 1m
 - cron 2
 - expect exit 5
-- 'expect said /ProxWarden does not type it: the plug of pve1 says on/'
+- 'expect said /ProxWarden does not run this command: the plug of pve1 says on/'
 - expect nothing runs of web
 - run fence off pve1 --yes pve1
 - cron 2
-- 'expect said /ProxWarden does not type it: not every run since the last quorum has found pve1 off/'
+- 'expect said /ProxWarden does not run this command: pve1 was not seen powered off in every run since the last quorum/'
 - mend pve1
 - plug pve1 on
 - wait 1m

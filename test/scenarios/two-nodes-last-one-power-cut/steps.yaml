@@ -32,4 +32,4 @@
 - cron 2
 - expect exit 5
 - expect nothing runs of web
-- 'expect said /ProxWarden does not type it: not every run since the last quorum has found pve1 off/'
+- 'expect said /ProxWarden does not run this command: pve1 was not seen powered off in every run since the last quorum/'

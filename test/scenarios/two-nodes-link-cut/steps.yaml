@@ -2,7 +2,7 @@
 - link of pve1 cut
 - wait 10s
 - cron 12
-- "expect said /pve1 and pve2 don't hear each other, so none of them has quorum: look at the cable between them/"
+- expect said /pve1 and pve2 cannot reach each other, so none of them has quorum; check the cable between them/
 - run status
 - link of pve1 mended
 - wait 10s

@@ -4,7 +4,7 @@
 - back up 101 on nas
 - back up 102 on nas
 - cron
-- 'expect said /web and db would not be failed over if their nodes died now: the QDevice 10.0.0.9:5403 does not vote/'
+- 'expect said /web and db would not be failed over if their nodes failed now: the QDevice 10.0.0.9:5403 does not vote/'
 - qdevice back
 - wait 24h
 - back up 101 on nas

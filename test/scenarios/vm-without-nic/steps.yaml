@@ -6,4 +6,4 @@
 - expect answers wall
 - expect nothing runs of bare
 - expect alert for bare
-- expect not said /fell silent before/
+- expect not said /stopped responding before/
