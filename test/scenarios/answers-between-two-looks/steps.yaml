@@ -5,14 +5,14 @@
 - 'after /POST .nodes.pve2.lxc vmid/: at 10.0.0.11:0 ok'
 - cron
 - expect nothing runs of web
-- expect said /not started.* 10.0.0.11 responds to ping/
+- expect said /refusing to start.* 10.0.0.11 responds to ping/
 - at 10.0.0.11:0 lab
 - run ack web
 - cron 2
 - 'after /PUT .nodes.pve2.lxc.1000101.config/: at 10.0.0.101:80 refused'
 - cron
 - expect nothing runs of web
-- expect said /not started.* address is in use/
+- expect said /refusing to start.* address is in use/
 - at 10.0.0.101:80 lab
 - run ack web
 - cron 3

@@ -14,7 +14,7 @@
 - expect exit killed
 - cron
 - 'expect said /db: restore: following the existing task/'
-- 'expect said /mail: wait for turn: waited .* for other restores/'
+- 'expect said /mail: wait in queue: waited .* for other restores/'
 - expect running web on pve2
 - expect running db on pve2
 - expect running mail on pve2

@@ -10,7 +10,7 @@
 - wait 20s
 - expect running web on pve2 pve1
 - cron
-- expect said /somebody has started it in spite of its guard/
+- expect said /was started despite its autostart block/
 - expect running web on pve2
 - expect onboot 101 off
 - expect two copies for 20s to 60s

@@ -1,5 +1,5 @@
 - run doctor
-- expect said /runs on pve1 only/
+- expect said /runs only on pve1/
 - cron
 - wait 20s
 - kill pve1

@@ -1,7 +1,7 @@
 - cron 2
 - kill pve1
 - cron 4
-- expect said /db does not answer, and app needs it/
+- expect said /app needs db, which does not respond/
 - expect nothing runs of app
 - wait 30m
 - cron 2

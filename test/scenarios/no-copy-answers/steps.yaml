@@ -6,7 +6,7 @@
 - expect onboot 101 on
 - expect onboot 1000101 off
 - expect 0 protected backups
-- expect said /no copy passed either/
+- expect said /the checks failed on the copy too/
 - expect error of web
 - cron 4
 - expect running web on pve1

@@ -12,7 +12,7 @@
 - expect running dns on pve2 pve1
 - '3 times /POST .*status.stop/ waits 5s'
 - cron
-- expect said /(?:runs and is stopped at once[^\n]*\n[^\n]*){2}runs and is stopped at once/
+- expect said /(?:stop it immediately[^\n]*\n[^\n]*){2}stop it immediately/
 - expect running web on pve2
 - expect running db on pve2
 - expect running dns on pve2

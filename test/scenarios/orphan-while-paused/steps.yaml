@@ -11,7 +11,7 @@
 - wait 5s
 - cron
 - expect exit 4
-- expect said /not done, paused by anna/
+- expect said /postponed \(paused by anna/
 - expect 0 calls of /POST .nodes.pve1.status command=reboot/
 - run unpause
 - cron 3

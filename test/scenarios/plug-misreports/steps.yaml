@@ -1,7 +1,7 @@
 - cron
 - plug pve1 bypassed
 - cron
-- expect mail /the fence device of pve1 .*is not trusted/
+- expect mail /the fence device of pve1 is distrusted/
 - cut pve1
 - cron 5
 - expect exit 4

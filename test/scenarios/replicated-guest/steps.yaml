@@ -15,7 +15,7 @@
 - expect said /is at least 4 h 30 min newer/
 - cron
 - expect running web on pve2
-- expect said /runs on pve2 as CT 1000101.*replica of CT 101 on pve2 .job 101-0. is at least 4 h 30 min newer/
+- expect said /is running on pve2 as CT 1000101.*replica of CT 101 on pve2 .job 101-0. is at least 4 h 30 min newer/
 - cron 2
 - run status
 - expect said /pvesr create-local-job 1000101-0 pve1 --schedule/

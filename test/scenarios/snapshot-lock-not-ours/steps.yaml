@@ -9,5 +9,5 @@
 - wait 5s
 - expect lock of 201 backup
 - run doctor
-- expect said /VM 201 on pve1 is locked .backup. while/
+- expect said /VM 201 on pve1 is locked .backup. by a running backup/
 - expect not said /unlock 201/

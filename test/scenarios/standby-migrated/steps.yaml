@@ -6,4 +6,4 @@
 - expect vmid 999100201 on pve2
 - expect vmid 999200201 on pve3
 - run standby
-- expect said /VM 999100201 on pve2 is left alone/
+- expect said /VM 999100201 on pve2 is kept/

@@ -5,7 +5,7 @@
 - cron 3
 - expect exit 1
 - expect nothing runs of web
-- expect said /the start has been waiting for 5 min.*make sure that pve1 is off, then .*fence confirm home.pve1/
+- expect said /the start has been waiting for 5 min.*make sure that pve1 is powered off, then .*fence confirm home.pve1/
 - cron
 - expect nothing runs of web
 - plugs well

@@ -2,7 +2,7 @@
 - stop 120 by hand
 - cron 9
 - expect running web on pve1
-- expect said /web responds; the failed check is for another host/
+- expect said /web responds, but a check that depends on another system fails/
 - expect 1 calls of /POST .*.status.shutdown/
 - start 120 by hand
 - cron 2

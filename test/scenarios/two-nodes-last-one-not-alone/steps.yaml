@@ -13,7 +13,7 @@
 - wait 1m
 - cron 2
 - expect exit 5
-- 'expect said /ProxWarden does not run this command: the plug of pve1 says on/'
+- 'expect said /ProxWarden does not run this command: the plug of pve1 reports power on/'
 - expect nothing runs of web
 - run fence off pve1 --yes pve1
 - cron 2

@@ -13,11 +13,11 @@
 - back up 101 on nas
 - back up 102 on nas
 - cron
-- 'expect said /web would not be failed over if its node failed now: on pve2, corosync-qdevice is not running.* → .systemctl restart corosync-qdevice. on pve2/'
+- 'expect said /web would not be failed over if its node failed now: on pve2, corosync-qdevice is not running.* → run .systemctl restart corosync-qdevice. on that node/'
 - kill pve1
 - cron 4
 - expect exit 5
-- expect said /pve2 has no quorum without pve1, and its corosync-qdevice is not running/
+- expect said /pve2 has no quorum without pve1, and corosync-qdevice is not running/
 - corosync-qdevice of pve2 starts
 - wait 1m
 - cron 3
