@@ -34,7 +34,7 @@ test('starts the current copy right after a boot, even if automatic failover is 
   ]) {
     const decision = w.decides();
     assert.equal(decision.kind, 'start', decision.why);
-    assert.match(decision.why, /^pve1 has booted, and CT 101 is started there/);
+    assert.match(decision.why, /^start CT 101 on pve1 because the node has booted/);
   }
 });
 

@@ -16,16 +16,13 @@ function dead(nodes: readonly string[] = ['pve1', 'pve2', 'pve3']): World {
 test('the alert names the unresponsive nodes, the fenced node and the first step', () => {
   const w = dead();
   const said = clusterDownAlert(w, w.view);
-  assert.match(
-    said?.text ?? '',
-    /\(pve1, pve2 and pve3\), but the canaries do; .* switched pve1 off 5 min ago/,
-  );
+  assert.match(said?.text ?? '', /\(pve1, pve2 and pve3\), but the canaries do; .* fenced pve1 5 min ago/);
   assert.match(
     said?.next ?? '',
-    /^see to the power and the switch of pve2 and pve3; after the boot has finished, give pve1 power/,
+    /^check the power and the network switch of pve2 and pve3; after the boot has finished, power pve1 on/,
   );
   w.state.fenced = {};
-  assert.match(clusterDownAlert(w, w.view)?.next ?? '', /^see which of them have power; then/);
+  assert.match(clusterDownAlert(w, w.view)?.next ?? '', /^check which nodes have power, then/);
   w.plug('pve2');
   assert.match(clusterDownAlert(w, w.view)?.next ?? '', /`proxwarden fence status`/);
 });
@@ -34,7 +31,7 @@ test('of two nodes, the alert starts with the one that continued alone', () => {
   const w = dead(['pve1', 'pve2']);
   assert.match(
     clusterDownAlert(w, w.view)?.next ?? '',
-    /^see to the power and the switch of pve2; after the boot has finished, give pve1/,
+    /^check the power and the network switch of pve2; after the boot has finished, power pve1 on/,
   );
 });
 

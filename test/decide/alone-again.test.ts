@@ -99,7 +99,7 @@ function withGuests(w: Rebooted, ...answering: readonly string[]): RegainQuorumI
 
 test('the node’s own guests do not count as canaries before they can start', () => {
   assert.equal(whyNotRegainQuorum(withGuests(new Rebooted(), 'ping 10.0.0.1')), null);
-  assert.match(whyNotRegainQuorum(withGuests(new Rebooted())) ?? '', /canaries do not answer/);
+  assert.match(whyNotRegainQuorum(withGuests(new Rebooted())) ?? '', /canaries do not respond/);
 });
 
 const brake = { since: NOW, until: null, by: 'anna', reason: '' };
@@ -112,54 +112,62 @@ const REFUSED: readonly (readonly [string, (w: Rebooted) => unknown, RegExp])[] 
   ['the other node was alone in the last quorum', (w) => (w.booted = { pve1: NOW - HOUR }), /was not alone/],
   ['the state is lost', (w) => (w.booted = {}), /was not alone/],
   ['two_node: 1', (w) => (w.alone = { ...ALONE, votes: 'two-node' }), /two_node: 1/],
-  ['there is a QDevice', (w) => (w.alone = { ...ALONE, votes: 'device' }), /third vote/],
+  ['there is a QDevice', (w) => (w.alone = { ...ALONE, votes: 'device' }), /has a QDevice/],
   [
     'the ProxWarden host is one of the two nodes',
     (w) => (w.machine = { addresses: ['10.0.0.11'], upMs: HOUR }),
-    /this machine is one of the two/,
+    /ProxWarden runs on one of the two/,
   ],
   ['ProxWarden is paused', (w) => (w.state.paused = brake), /paused by anna/],
   [
     'the node is in maintenance',
     (w) => (w.state.maintenance['home/pve2'] = brake),
-    /pve2 is in maintenance by anna/,
+    /pve2 is in maintenance \(set by anna\)/,
   ],
   [
     'the other node is in maintenance',
     (w) => (w.state.maintenance['home/pve1'] = brake),
-    /pve1 is in maintenance by anna/,
+    /pve1 is in maintenance \(set by anna\)/,
   ],
-  ['the inventory is invalid', (w) => (w.inventoryIsBroken = true), /the inventory is broken/],
-  ['there is no plug', (w) => delete w.fences['pve1'], /pve1 has no plug/],
-  ['the plug was never rehearsed', (w) => (w.state.takesDown = {}), /has never been seen to take it down/],
+  ['the inventory is invalid', (w) => (w.inventoryIsBroken = true), /the inventory is invalid/],
+  ['there is no plug', (w) => delete w.fences['pve1'], /pve1 has no fence device/],
+  [
+    'the plug was never rehearsed',
+    (w) => (w.state.takesDown = {}),
+    /has never been seen to power off that node/,
+  ],
   [
     'the plug has changed since the rehearsal',
     (w) => (w.state.takesDown['home/pve1'] = { other: 1 }),
     /never been seen/,
   ],
-  ['the other node was powered on', (w) => w.unread().reads('pve1', 'on'), /says on/],
-  ['one of the other node’s two plugs is on', (w) => w.reads('pve1', 'on', 'redfish'), /says on/],
-  ['the plug does not respond', (w) => w.unread().reads('pve1', 'unknown'), /does not say off/],
+  ['the other node was powered on', (w) => w.unread().reads('pve1', 'on'), /reports power on/],
+  ['one of the other node’s two plugs is on', (w) => w.reads('pve1', 'on', 'redfish'), /reports power on/],
+  ['the plug does not respond', (w) => w.unread().reads('pve1', 'unknown'), /does not report power off/],
   [
     'there is only a manual confirmation',
     (w) => w.unread().reads('pve1', 'off', 'manual'),
-    /does not say off/,
+    /does not report power off/,
   ],
   [
     'the other node responds',
     (w) => (w.alone = { ...ALONE, otherAnswers: true }),
-    /something answers at the address/,
+    /the address of pve1 responds/,
   ],
   [
     'the plugs are swapped, so the running node’s plug reports off',
     (w) => w.unread().reads('pve1', 'off').reads('pve2', 'off'),
     /the plugs may be swapped/,
   ],
-  ['a run since then did not read the plug as off', (w) => (w.otherOff = undefined), /not every run since/],
+  [
+    'a run since then did not read the plug as off',
+    (w) => (w.otherOff = undefined),
+    /not seen powered off in every run since/,
+  ],
   [
     'a power cut has just ended',
     (w) => (w.otherOff = { at: NOW - HOUR }),
-    /after a power cut it looks at the plug of pve1 once more/,
+    /after a power outage, the next run must read the plug of pve1 again/,
   ],
   [
     'the runs have stopped',
@@ -167,29 +175,33 @@ const REFUSED: readonly (readonly [string, (w: Rebooted) => unknown, RegExp])[] 
       w.otherOff = { at: NOW - HOUR };
       w.machine.upMs = 48 * HOUR;
     },
-    /nobody has looked at the plug of pve1 since 1 h ago/,
+    /the plug of pve1 was last read 1 h ago/,
   ],
-  ['the clock was set back', (w) => (w.otherOff = { at: NOW + HOUR }), /nobody has looked/],
+  [
+    'the clock was set back',
+    (w) => (w.otherOff = { at: NOW + HOUR }),
+    /the clock was set back since the plug of pve1 was last read/,
+  ],
   [
     'a guest that would start has moved to another cluster',
     (w) => w.record('dns', { current: copyOf({ cluster: 'attic', node: 'pve9', vmid: 500 }) }),
-    /CT 1000101 \(dns\) would start there, and dns was last seen elsewhere/,
+    /CT 1000101 \(dns\) would start, but dns was last seen on another node/,
   ],
   [
     'an older copy would start',
     (w) => (w.alone = { ...ALONE, guests: [{ type: 'lxc', vmid: 101, name: 'dns' }] }),
-    /CT 101 \(dns\) would start there/,
+    /CT 101 \(dns\) would start,/,
   ],
   [
     'an older copy of a virtual machine would start',
     (w) => (w.alone = { ...ALONE, guests: [{ type: 'qemu', vmid: 101, name: 'dns' }] }),
-    /VM 101 \(dns\) would start there/,
+    /VM 101 \(dns\) would start,/,
   ],
-  ['there is no canary', (w) => (w.observation.canaries = []), /canaries do not answer/],
+  ['there is no canary', (w) => (w.observation.canaries = []), /canaries do not respond/],
   [
     'the ProxWarden host is cut off',
     (w) => (w.observation.canaries = [probeOf('silent'), probeOf('silent')]),
-    /canaries do not answer/,
+    /canaries do not respond/,
   ],
 ];
 for (const [what, change, expected] of REFUSED)

@@ -68,20 +68,20 @@ const modes: readonly (readonly [string, Partial<BackupModeInput>, string, RegEx
     'one can’t',
     { volumes: [...MODE.volumes, ...onLocal] },
     'suspend',
-    /rootfs on local \(dir\) has no snapshots/,
+    /rootfs on local \(dir\) does not support snapshots/,
   ],
   ['a type that PVE does not ship', { volumes: [{ key: 'rootfs', storage: 'odd' }] }, 'snapshot', null],
   ['unknown storage types', { volumes: onLocal, types: new Map() }, 'snapshot', null],
   ['an explicit stop', { requested: 'stop', volumes: onLocal }, 'stop', null],
-  ['an explicit suspend', { requested: 'suspend' }, 'suspend', /since the inventory says so/],
+  ['an explicit suspend', { requested: 'suspend' }, 'suspend', /because the inventory sets that mode/],
   [
     'an explicit snapshot that PVE will not make',
     { requested: 'snapshot', volumes: onLocal },
     'snapshot',
-    /suspend, since/,
+    /suspend mode because/,
   ],
   ['no warning for a stopped guest', { running: false, volumes: onLocal }, 'suspend', null],
-  ['onto NFS', { volumes: onLocal, target: 'nas' }, 'suspend', /ACLs and file capabilities get lost/],
+  ['onto NFS', { volumes: onLocal, target: 'nas' }, 'suspend', /loses ACLs and file capabilities/],
 ];
 for (const [what, patch, mode, said] of modes)
   test(`mode: ${what}`, () => {
@@ -105,7 +105,7 @@ test('an encrypted backup is checked against the key of this cluster', () => {
   );
   assert.match(
     encryptionKeyProblem(long, pbs('99:bb:cc:dd:ee:ff:00:11:22:33')) ?? '',
-    /encrypted with key aa:bb:cc:dd:ee:ff:00:11, and storage pbs has key 99:bb:/,
+    /encrypted with key aa:bb:cc:dd:ee:ff:00:11, but storage pbs has key 99:bb:/,
   );
 });
 
@@ -161,7 +161,7 @@ test('a running source is not stopped for a backup that does not fit', () => {
 
 test('without an earlier backup the disk usage counts, and an unknown size does not block', () => {
   assert.ok(room(free(30), []).ok);
-  assert.match(room(free(29), []).evidence, /may need 30 GiB \(what its disk holds\)/);
+  assert.match(room(free(29), []).evidence, /may need 30 GiB \(the used space on its disk\)/);
   assert.ok(room({ total: null, used: null }).ok);
   // Neither a backup that is being written nor one of another vmid predicts the size of the next one.
   assert.ok(
@@ -177,7 +177,7 @@ test('a backup server stores only changes, so it blocks only when it is full', (
 });
 
 test('blocks if the source node cannot use the backup storage', () => {
-  assert.match(room({ node: 'pve9' }).evidence, /pve1 can't see the backup storage nas/);
+  assert.match(room({ node: 'pve9' }).evidence, /the backup storage nas is not available on pve1/);
   assert.match(room({ active: false }).evidence, /not active on pve1/);
-  assert.match(room({ content: ['rootdir'] }).evidence, /takes no backups/);
+  assert.match(room({ content: ['rootdir'] }).evidence, /does not accept backups/);
 });

@@ -20,8 +20,8 @@ const said = (more: Partial<ProbeResult>): ProbeResult => ({
 });
 const battery = said({ onBattery: true, reason: 'on battery (OB)' });
 const mains = said({ reason: 'on mains (OL)' });
-const lost = said({ said: 'other', reason: 'not heard by its NUT server (ERR DATA-STALE)' });
-const silent = said({ ok: false, answered: false, reason: 'no answer within 3 s' });
+const lost = said({ said: 'other', reason: 'the NUT server has no contact with the UPS (ERR DATA-STALE)' });
+const silent = said({ ok: false, answered: false, reason: 'no response within 3 s' });
 
 /** Returns the canary's state after each of these polls, a minute apart. */
 function looks(...results: readonly ProbeResult[]): string {
@@ -47,6 +47,6 @@ test('the last report of running on battery expires', () => {
   const [found] = withLastUpsState([lost], { [UPS]: NOW - 3 * MINUTE }, NOW);
   assert.equal(
     found?.reason,
-    'on battery, as it said 3 min ago (11:57); not heard by its NUT server (ERR DATA-STALE) since',
+    'on battery (last reported 3 min ago (11:57); now the NUT server has no contact with the UPS (ERR DATA-STALE))',
   );
 });

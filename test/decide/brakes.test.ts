@@ -50,13 +50,13 @@ for (const key of ['dns', 'home/pve1'])
 
 test('the maintenance mode of Proxmox VE counts as node maintenance', () => {
   const w = dueWorld().but((x) => (x.node('pve1').maintenance = true));
-  assert.match(w.decides().why, /Proxmox VE has node pve1 in maintenance mode: left alone/);
+  assert.match(w.decides().why, /node pve1 is in Proxmox VE maintenance mode; no action is taken/);
 });
 
 test('a node in maintenance is not a target', () => {
   const decision = inMaintenance(dueWorld(), 'home/pve2').decides();
   assert.equal(decision.action?.target.node, 'pve3');
-  assert.match(decision.rejected.map((r) => r.why).join(), /node pve2 is in maintenance by anna/);
+  assert.match(decision.rejected.map((r) => r.why).join(), /node pve2 is in maintenance \(set by anna\)/);
 });
 
 test('a node in maintenance is never fenced', () => {
@@ -64,7 +64,10 @@ test('a node in maintenance is never fenced', () => {
   assert.deepEqual(w.decides('dns', { mode: 'by-hand' }).action?.fence, ['home/pve1']);
   const decision = inMaintenance(w, 'home/pve1').decides('dns', { mode: 'by-hand' });
   assert.equal(decision.kind, 'blocked');
-  assert.match(decision.why, /node pve1 is in maintenance by anna, .*: it is not powered off/);
+  assert.match(
+    decision.why,
+    /node pve1 is in maintenance \(set by anna\), .*, so the node will not be fenced/,
+  );
   assert.equal(fenceMaintenanceGate(w, ['home/pve1'])?.ok, false);
   assert.equal(fenceMaintenanceGate(w, ['home/pve2']), null);
 });
@@ -89,10 +92,10 @@ test('pauses and maintenance expire, and are cleared for removed guests and node
   const ended = endExpiredSuspensions(w.state, w).map(({ text }) => text);
   assert.deepEqual(Object.keys(w.state.maintenance), ['home/pve1']);
   assert.deepEqual(ended, [
-    'the maintenance of dns by anna is over',
-    'the maintenance of old by anna is cleared: it is not in the inventory any more',
-    'the maintenance of node pve9 by anna is cleared: there is no such node in cluster home any more',
-    'the maintenance of node pve1 by anna is cleared: cluster gone is not in the inventory any more',
+    'the maintenance of dns (set by anna) has ended',
+    'the maintenance of old (set by anna) was cleared because the guest is no longer in the inventory',
+    'the maintenance of node pve9 (set by anna) was cleared because the node is no longer in cluster home',
+    'the maintenance of node pve1 (set by anna) was cleared because cluster gone is no longer in the inventory',
   ]);
 });
 

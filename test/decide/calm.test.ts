@@ -56,7 +56,7 @@ test('background work waits for a running operation, and during a pause', () => 
   const left: Operation = { ...running, data: { ...running.data, left: true } };
   assert.equal(
     whyBackgroundWorkWaits(seen(two(), [running])),
-    `${running.id} (rehearsal of pve1) is under way`,
+    `${running.id} (rehearsal of pve1) is in progress`,
   );
   assert.equal(whyBackgroundWorkWaits(seen(two(), [left])), null);
   const paused = two();
@@ -68,11 +68,11 @@ test('nothing is restored on a node that is unresponsive, in maintenance or with
   const on = (w: World, node: string): string | null =>
     whyNodeCannotRestore(seen(w), { cluster: 'home', node });
   const dead = two().dies('pve3');
-  assert.equal(on(dead, 'pve3'), 'node pve3 does not answer');
+  assert.equal(on(dead, 'pve3'), 'node pve3 does not respond');
   assert.equal(on(dead, 'pve2'), null);
   const held = two();
   held.state.maintenance['home/pve2'] = BRAKE;
-  assert.match(on(held, 'pve2') ?? '', /^node pve2 is in maintenance by anna/);
+  assert.match(on(held, 'pve2') ?? '', /^node pve2 is in maintenance \(set by anna\)/);
   assert.equal(isHealthyAndIdle(seen(held), 'web'), false);
   const alone = two().but((w) => void (w.view.quorate = false));
   assert.equal(on(alone, 'pve2'), 'no node of cluster home has quorum');

@@ -30,7 +30,7 @@ function seen(w: World) {
   return {
     current: current === null ? null : copyKey(current),
     superseded: superseded.map((i) => copyKey(i)),
-    doubted: problems.filter((p) => p.includes('not believed')).length,
+    doubted: problems.filter((p) => p.includes('not trusted')).length,
   };
 }
 
@@ -49,7 +49,7 @@ test('a forged lineage line blocks a failover until an operator has checked it, 
   assert.deepEqual(failedGates(decision), ['lineage']);
   assert.match(
     decision.gates.map((g) => g.evidence).join('\n'),
-    /CT 666 on pve3 .* not believed: its MAC is/,
+    /CT 666 on pve3 .* not trusted because its MAC is/,
   );
 });
 

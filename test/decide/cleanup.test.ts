@@ -75,7 +75,7 @@ test('deletes the original once the copy is seven days old, healthy and backed u
 
 test('deletes an original whose successor is gone if its own notes mark it as superseded', () => {
   const later = (w: World) => void (w.view.lineages[0]!.line.supersedes = 'pve3/101@0');
-  assert.match(String(plan({ world: later }).stays), /no copy's line says/);
+  assert.match(String(plan({ world: later }).stays), /no lineage line names/);
   const description = 'ProxWarden: superseded by pve3/101@0';
   assert.deepEqual(plan({ world: later, old: { description } }).stays, [null]);
 });
@@ -133,21 +133,21 @@ for (const [what, gate, change] of gates)
 
 const hindrances: readonly (readonly [string, RegExp, Change])[] = [
   ['it runs', /CT 101 is running/, { old: { status: 'running' } }],
-  ['netstat shows it', /netstat there shows/, { world: (w) => void (w.node('pve1').netstat = [101]) }],
+  ['netstat shows it', /netstat of the node shows/, { world: (w) => void (w.node('pve1').netstat = [101]) }],
   ['it has onboot=1', /onboot=1/, { old: { onboot: true } }],
   ['it is locked', /locked \(backup\)/, { old: { lock: 'backup' } }],
   ['it is protected', /protected/, { old: { protection: true } }],
   ['it is a template', /template/, { old: { template: true } }],
   ['it has an autostart block', /HA entry ct:101/, { world: (w) => void w.guard('pve1', 101) }],
-  ['its node does not respond', /pve1 does not answer/, { world: (w) => void w.dies('pve1') }],
+  ['its node does not respond', /pve1 does not respond/, { world: (w) => void w.dies('pve1') }],
   [
     'its node’s API does not respond',
-    /pve1 does not answer/,
+    /pve1 does not respond/,
     { world: (w) => (w.node('pve1').apiAnswers = false) },
   ],
   [
     'its node is cut off from the others',
-    /pve1 does not answer/,
+    /pve1 does not respond/,
     { world: (w) => (w.node('pve1').online = false) },
   ],
   ['there is no quorum', /no node with quorum/, { world: (w) => (w.view.quorate = false) }],
@@ -155,12 +155,12 @@ const hindrances: readonly (readonly [string, RegExp, Change])[] = [
   ['no MAC is known', /no MAC address is known/, { macs: [] }],
   [
     'no line names it',
-    /no copy's line says/,
+    /no lineage line names/,
     { world: (w) => void (w.view.lineages[0]!.line.supersedes = 'pve3/101@0') },
   ],
   [
     'only a clone names it, in notes inherited from a backup',
-    /no copy's line says/,
+    /no lineage line names/,
     {
       world: (w) => {
         w.view.lineages[0]!.line.supersedes = 'pve3/101@0';
@@ -170,12 +170,12 @@ const hindrances: readonly (readonly [string, RegExp, Change])[] = [
   ],
   [
     'it is as new as the current one',
-    /of the same epoch/,
+    /has the same generation/,
     { world: (w) => w.copy({ vmid: 2_000_101, node: 'pve3' }, 'stopped', false) },
   ],
   [
     'it is a copy whose notes were edited',
-    /its notes lack the line/,
+    /its notes have no lineage line/,
     {
       copy: { status: 'stopped', onboot: false },
       world: (w) => {

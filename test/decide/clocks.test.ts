@@ -39,7 +39,10 @@ test('uses the newest backup, which is four hours old by the nodes’ clocks', (
 test('does not fall back to an older backup if it is unclear which clock is right', () => {
   const { chosen, tooOld, rejected } = chooseBackup(backups(false), rules);
   assert.deepEqual([chosen, tooOld], [null, null]);
-  assert.match(rejected[0]?.why ?? '', /3 h in the future by the clock of this machine, which is 7 h behind/);
+  assert.match(
+    rejected[0]?.why ?? '',
+    /3 h in the future by the clock of the ProxWarden host, which is 7 h behind/,
+  );
   const volid = 'nas:backup/ct101--180min';
   const named = chooseBackup(backups(false), { ...rules, named: { volid, acceptAgeMs: 0 } });
   assert.equal(named.chosen?.volid, volid, 'an operator may name it');

@@ -70,7 +70,7 @@ test('skips a damaged backup unless an operator names it', () => {
   const whole = backupOf({ minutes: 11 });
   const choice = chooseBackup([broken, whole], rules);
   assert.equal(choice.chosen?.volid, whole.volid);
-  assert.match(choice.rejected[0]?.why ?? '', /^damaged: restores break off in it \(premature end\)$/);
+  assert.match(choice.rejected[0]?.why ?? '', /^damaged, so restores fail \(premature end\)$/);
   const named = { volid: broken.volid, acceptAgeMs: 0 };
   assert.equal(chooseBackup([broken, whole], { ...rules, named }).chosen?.volid, broken.volid);
 });
@@ -78,8 +78,8 @@ test('skips a damaged backup unless an operator names it', () => {
 test('doubts a backup that is far smaller than at least two others', () => {
   const small = backupOf({ minutes: 10, size: 10 });
   const others = [backupOf({ minutes: 70, size: 100 }), backupOf({ minutes: 130, size: 90 })];
-  assert.match(suspiciousSize(small, [small, ...others]) ?? '', /^it has 10 B, those beside it 100 B/);
+  assert.match(suspiciousSize(small, [small, ...others]) ?? '', /\(10 B, while the others are about 100 B\)/);
   assert.equal(suspiciousSize(small, [small, ...others.slice(1)]), null);
   assert.equal(suspiciousSize({ ...small, size: 50 }, others), null);
-  assert.match(chooseBackup([small, ...others], rules).doubt ?? '', /cut short/);
+  assert.match(chooseBackup([small, ...others], rules).doubt ?? '', /may be truncated/);
 });

@@ -7,18 +7,23 @@ import { dueWorld, failedGates, world, type World } from './world.ts';
 const stopTask = { type: 'vzstop', user: 'root@pam', endedAt: NOW - MINUTE, ok: true };
 
 const rows: (readonly [string, Decision['kind'], RegExp, World])[] = [
-  ['healthy', 'none', /probes pass/, world()],
-  ['below the threshold', 'wait', /2 of 3 consecutive failures/, world().dies('pve1').failed('dns', 2)],
+  ['healthy', 'none', /checks pass/, world()],
+  ['below the threshold', 'wait', /2 of 3 failures/, world().dies('pve1').failed('dns', 2)],
   ['auto is not allowed', 'blocked', /auto: /, dueWorld().entry('dns', { failover: { auto: false } })],
-  ['mode: observe', 'none', /mode: observe never acts/, dueWorld().entry('dns', { mode: 'observe' })],
-  ['dead node', 'failover', /restore it on pve2 as CT 1000101, in place of CT 101 on pve1/, dueWorld()],
+  ['mode: observe', 'none', /mode: observe allows no action/, dueWorld().entry('dns', { mode: 'observe' })],
+  ['dead node', 'failover', /restore .* on pve2 as CT 1000101 to replace CT 101 on pve1/, dueWorld()],
   [
     'stopped unexpectedly',
     'start',
-    /is started there once/,
+    /^start CT 101 on pve1 .*\(one attempt\)/,
     world().answers('dns', 'silent').stops('pve1', 101).failed(),
   ],
-  ['its service hangs', 'restart', /is restarted there once/, world().answers('dns', 'refused').failed()],
+  [
+    'its service hangs',
+    'restart',
+    /^restart CT 101 on pve1 .*\(one attempt\)/,
+    world().answers('dns', 'refused').failed(),
+  ],
   [
     'it hangs again after a restart',
     'failover',
@@ -46,7 +51,7 @@ const rows: (readonly [string, Decision['kind'], RegExp, World])[] = [
   [
     'stopped manually, regardless of earlier failures',
     'none',
-    /left alone/,
+    /no action is taken/,
     world().answers('dns', 'silent').stops('pve1', 101, { lastTask: stopTask }).failed(),
   ],
   [
@@ -58,7 +63,7 @@ const rows: (readonly [string, Decision['kind'], RegExp, World])[] = [
   [
     'an operation is in progress',
     'none',
-    /operation op-1 is under way/,
+    /operation op-1 is in progress/,
     dueWorld().but((w) => w.busy.set('dns', 'op-1')),
   ],
   [
@@ -81,26 +86,31 @@ const stuck = (restartedAt: number | null, downSince = NOW - 12 * MINUTE): World
     .failed()
     .record('dns', { restartedAt, downSince });
 rows.push(
-  ['it has stopped, and has no target node', 'start', /can't be moved now: it is started there/, stuck(null)],
-  ['its start failed a moment ago', 'blocked', /no node can take it/, stuck(NOW - 4 * MINUTE)],
-  ['its start failed some minutes ago', 'start', /started there/, stuck(NOW - 6 * MINUTE)],
+  [
+    'it has stopped, and has no target node',
+    'start',
+    /^start CT 101 on pve1 .* cannot be failed over now/,
+    stuck(null),
+  ],
+  ['its start failed a moment ago', 'blocked', /no target node is available/, stuck(NOW - 4 * MINUTE)],
+  ['its start failed some minutes ago', 'start', /^start CT 101 on pve1/, stuck(NOW - 6 * MINUTE)],
   [
     'it has stopped soon after a failover',
     'start',
-    /started there/,
+    /^start CT 101 on pve1/,
     stuck(null).record('dns', { lastFailoverAt: NOW - 10 * MINUTE }),
   ],
-  ['it has been down for a long time', 'blocked', /no node/, stuck(NOW - HOUR, NOW - 3 * HOUR)],
+  ['it has been down for a long time', 'blocked', /no target node/, stuck(NOW - HOUR, NOW - 3 * HOUR)],
   [
     'it has stopped, and something else responds at its address',
     'blocked',
-    /no node can take it/,
+    /no target node is available/,
     stuck(null).answers('dns', 'refused'),
   ],
   [
     'it hangs, and has no target node',
     'blocked',
-    /no node can take it/,
+    /no target node is available/,
     world()
       .entry('dns', { nodes: [], failover: { restart: 0 } })
       .answers('dns', 'refused')

@@ -89,10 +89,10 @@ test('refuses to test a guest that would run code on the node or access its hard
   assert.equal(whyNot({}), '');
   assert.match(
     whyNot({ hookscript: 'local:snippets/a.sh' }),
-    /hookscript local:snippets\/a\.sh would run as root/,
+    /hookscript local:snippets\/a\.sh would also run as root/,
   );
   const vm = { args: '-cpu host', machine: null, cpu: null, media: [], agent: false, hibernated: false };
-  assert.match(whyNot({ vm }), /its args -cpu host would run as root/);
+  assert.match(whyNot({ vm }), /its args -cpu host would also run as root/);
   assert.equal(whyNot({ vm: { ...vm, args: null } }), '');
   assert.match(whyNot({ devices: [{ key: 'dev0', path: '/dev/ttyUSB0' }] }), /dev0 .*\/dev\/ttyUSB0/);
   assert.match(whyNot({ devices: [{ key: 'dev0', path: '/dev/sdb' }] }), /\/dev\/sdb/);
@@ -120,21 +120,18 @@ test('omits bind mounts of the node’s directories, and reports them', () => {
     UNKNOWN_PRIVILEGES,
   );
   assert.deepEqual(bars, []);
-  assert.deepEqual(without, ['mp0 (/data)', 'its raw lines lxc.mount.entry']);
+  assert.deepEqual(without, ['mp0 (/data)', 'the raw LXC settings lxc.mount.entry']);
   assert.equal(tested.failover.restoreVia, 'api');
 });
 
 test('a result claims no more than was observed', () => {
   const said = (more: object): string => drillResultText({ ...TESTED, ...more }, NOW);
-  assert.match(
-    said({}),
-    /^would start again in 34 s \(restore 31 s, start 3 s\) .* it is not known whether it would answer$/,
-  );
+  assert.match(said({}), /^would start in 34 s \(restore 31 s, start 3 s\) .* the service was not checked$/);
   assert.match(
     said({ level: 'answers', answerMs: 14_000 }),
-    /^would be back in 48 s \(restore 31 s, start 3 s, first answer 14 s\) from the backup of 4 h ago/,
+    /^would recover in 48 s \(restore 31 s, start 3 s, first response 14 s\) from the backup of 4 h ago/,
   );
-  assert.match(said({ failure: 'it stopped' }), /^did not come back from .*: it stopped$/);
+  assert.match(said({ failure: 'it stopped' }), /^did not recover from .*: it stopped$/);
 });
 
 test('only a check that targets the guest itself can fail the test', () => {

@@ -131,22 +131,22 @@ describe('the last known members of a cluster', () => {
 
 describe('a guest on an unresponsive stand-alone node', () => {
   test('is unhealthy and counted while the canaries respond', () => {
-    assert.match(dead().decides().verdict.reason, /stand-alone node pve1 is silent/);
+    assert.match(dead().decides().verdict.reason, /stand-alone node pve1 does not respond/);
     assert.equal(dead().decides().verdict.kind, 'unhealthy');
   });
 
   test('is inconclusive if no canary responds, or if anything on the node responds', () => {
     const rows: [RegExp, (w: World) => void][] = [
       [
-        /in doubt/,
+        /the ProxWarden host may have a network problem/,
         (w) => w.observation.canaries.forEach((c) => Object.assign(c, { ok: false, answered: false })),
       ],
-      [/no canary to vouch/, (w) => w.observation.canaries.splice(0)],
+      [/no canary is configured/, (w) => w.observation.canaries.splice(0)],
       [
-        /answers a ping/,
+        /responds to ping/,
         (w) => Object.assign(w.observation.clusters['home']?.nodes[0] ?? {}, { pingAnswers: true }),
       ],
-      [/dns on it answers/, (w) => w.answers('dns', 'refused')],
+      [/dns on that node responds/, (w) => w.answers('dns', 'refused')],
     ];
     for (const [why, change] of rows) {
       const w = dead().but(change);
@@ -160,18 +160,18 @@ describe('a guest on an unresponsive stand-alone node', () => {
     w.state.clusters = {};
     const decision = dead(w).decides();
     assert.equal(decision.kind, 'wait');
-    assert.match(decision.why, /no node with quorum answers in cluster home/);
+    assert.match(decision.why, /no node with quorum responds in cluster home/);
     const asked = dead(w).decides('dns', { mode: 'by-hand' });
-    assert.match(asked.why, /^quorum: no node with quorum answers in cluster home/);
+    assert.match(asked.why, /^quorum: no node with quorum responds in cluster home/);
   });
 
   test('is failed over only after a confirmation, and keeps its vmid in the other cluster', () => {
     const before = dead().decides();
-    assert.match(before.why, /^proof: .*P0.*stand-alone node pve1 is silent/);
+    assert.match(before.why, /^proof: .*\(proof: unknown\).*stand-alone node pve1 does not respond/);
     const { action, why } = said(dead()).decides();
     assert.deepEqual([action?.target, action?.vmid, action?.epoch], [CELLAR, 101, 1]);
     assert.equal(action?.volid, 'backups:backup/ct101-60min');
-    assert.match(why, /restore it on cellar\/pve9 as CT 101/);
+    assert.match(why, /restore .* on cellar\/pve9 as CT 101/);
   });
 
   test('gets the next vmid of the list if its own is taken, and is blocked if all are', () => {
@@ -196,9 +196,9 @@ describe('a guest on an unresponsive stand-alone node', () => {
     assert.equal(read(taken(101), 101).decides().action?.vmid, 10_000_101);
     assert.match(
       read(taken(101, 10_000_101), 101, 10_000_101).decides().why,
-      /^target: .*all vmids .* are taken/,
+      /^target: .*all vmids .* are in use/,
     );
-    assert.match(taken(101).decides().why, /^lineage: CT 101 on pve9 in cluster cellar may be a later copy/);
+    assert.match(taken(101).decides().why, /^lineage: CT 101 on pve9 in cluster cellar may be a newer copy/);
   });
 
   test('is not restored from a different storage with the same name', () => {
@@ -223,7 +223,7 @@ describe('a cluster that could hold a later copy', () => {
       .decides()
       .gates.find((g) => g.gate === 'clusters');
     assert.equal(gate?.ok, false);
-    assert.match(gate?.evidence ?? '', /cellar can't be seen, and may hold a later copy of dns/);
+    assert.match(gate?.evidence ?? '', /cellar is unreachable and may contain a newer copy of dns/);
     assert.match(gate?.flip ?? '', /fence confirm cellar\/pve9`$/);
   });
 
@@ -249,7 +249,7 @@ test('a lost site is never failed over automatically, and manually only with a p
   w.state.clusters['home'] = { at: NOW - MINUTE, standalone: false, nodes };
   dead(w);
   assert.equal(w.decides().kind, 'wait');
-  assert.match(w.decides().why, /no node with quorum answers in cluster home/);
+  assert.match(w.decides().why, /no node with quorum responds in cluster home/);
   const byHand = () => w.decides('dns', { mode: 'by-hand' });
   const word = (node: string) =>
     w.observation.clusters['home']?.fences.push({
@@ -259,9 +259,9 @@ test('a lost site is never failed over automatically, and manually only with a p
       at: NOW,
       detail: 'me',
     });
-  assert.match(byHand().why, /^clusters: home can't be seen/);
+  assert.match(byHand().why, /^clusters: home is unreachable/);
   word('pve1');
-  assert.match(byHand().why, /^clusters: home can't be seen/);
+  assert.match(byHand().why, /^clusters: home is unreachable/);
   assert.match(
     byHand().gates.find((g) => g.gate === 'clusters')?.flip ?? '',
     /fence confirm home\/pve1` and `proxwarden fence confirm home\/pve2`/,
@@ -269,7 +269,7 @@ test('a lost site is never failed over automatically, and manually only with a p
   word('pve2');
   assert.deepEqual(byHand().action?.target, CELLAR);
   w.entry('dns', { failover: { returnRisk: 'refused' } });
-  assert.match(byHand().why, /^return: .*cluster home can't be reached/);
+  assert.match(byHand().why, /^return: .*cluster home is unreachable/);
 });
 
 describe('copies in several clusters', () => {
@@ -305,7 +305,7 @@ describe('copies in several clusters', () => {
     const { problems } = copiesOf(w.container(), w.observation, w.state.containers['dns']);
     assert.match(
       problems.join(),
-      /two copies of dns have the epoch 1: CT 1000101 on pve1 and CT 101 on cellar\/pve1/,
+      /two copies of dns are both generation 1 \(CT 1000101 on pve1 and CT 101 on cellar\/pve1\)/,
     );
   });
 

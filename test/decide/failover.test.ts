@@ -43,7 +43,7 @@ test('a source on an online node is stopped, backed up and set to onboot=0', () 
   assert.equal(action?.sourceAlive, true);
   assert.equal(action.volid, null);
   assert.equal(action.retire, 'onboot-off');
-  assert.match(why, /^stop and back up CT 101 on pve1, restore it on pve2/);
+  assert.match(why, /^stop and back up CT 101 on pve1, then restore it on pve2/);
 });
 
 // Source
@@ -53,17 +53,21 @@ test('blocks if corosync lists the node but its API does not respond', () =>
       .but((w) => void (w.node('pve1').online = true))
       .decides(),
     'source',
-    /its API does not answer/,
+    /its API does not respond/,
   ));
 test('with beforeFailover: never, an operator has to accept an older backup of an online source', () => {
   const w = hanging().entry('dns', { backup: { beforeFailover: 'never' } });
-  blockedBy(w.decides(), 'source', /rules out a fresh backup/);
+  blockedBy(w.decides(), 'source', /forbids a fresh backup/);
   assert.equal(w.decides('dns', { mode: 'by-hand' }).action?.volid, null);
   const backup = { volid: 'nas:backup/ct101-60min', acceptAgeMs: HOUR };
   assert.equal(w.decides('dns', { mode: 'by-hand', backup }).action?.volid, backup.volid);
 });
 test('--planned requires the source node to be online', () =>
-  blockedBy(dueWorld().decides('dns', { mode: 'planned' }), 'source', /--planned needs the source alive/));
+  blockedBy(
+    dueWorld().decides('dns', { mode: 'planned' }),
+    'source',
+    /a planned move requires an online source node/,
+  ));
 test('a healthy guest is moved manually only with --planned', () => {
   blockedBy(world().decides('dns', { mode: 'by-hand' }), 'source', /is healthy/);
   assert.equal(world().decides('dns', { mode: 'planned' }).kind, 'failover');
@@ -74,13 +78,17 @@ test('blocks a guest that is not in the cluster', () =>
       .but((w) => void (w.view.guests = []))
       .decides('dns', { mode: 'by-hand' }),
     'source',
-    /is not in cluster home/,
+    /was not found in cluster home/,
   ));
 
 // Proof
 const notFenced = (): World => world().dies('pve1').failed();
 test('the proof unreachable is not enough unless the inventory accepts it', () => {
-  blockedBy(notFenced().decides(), 'proof', /P1.*failover\.proof: stopped demands one; .*has no fence/);
+  blockedBy(
+    notFenced().decides(),
+    'proof',
+    /\(proof: unreachable\).*failover\.proof: stopped requires stronger proof; .*has no fence/,
+  );
   const accepted = notFenced().entry('dns', { failover: { proof: 'offline-accepted' } });
   assert.equal(accepted.decides().kind, 'failover');
 });
@@ -89,9 +97,12 @@ test('never advises waiting for a proof that would not be enough', () => {
   const way = (w: World): string => w.decides().gates.find((g) => g.gate === 'proof')?.flip ?? '';
   assert.match(
     way(lately),
-    /^look whether the network cable of pve1 is in; if it is, make sure that pve1 is off, then add `- manual` to its fence in the inventory and type `proxwarden fence confirm home\/pve1`$/,
+    /^check the network cable of pve1; if it is connected, make sure that pve1 is powered off, then add `- manual` to its fence in the inventory and run `proxwarden fence confirm home\/pve1`$/,
   );
-  assert.match(way(lately.entry('dns', { failover: { proof: 'offline-accepted' } })), /; look again: /);
+  assert.match(
+    way(lately.entry('dns', { failover: { proof: 'offline-accepted' } })),
+    /; wait until ProxWarden has seen the node offline/,
+  );
 });
 test('a node with a plug is fenced first', () => {
   assert.deepEqual(notFenced().plug('pve1').decides().action?.fence, ['home/pve1']);
@@ -99,7 +110,11 @@ test('a node with a plug is fenced first', () => {
 test('proof: fenced requires a fence for a failed node, but trusts an online one', () => {
   const fenced = { failover: { proof: 'fenced' } } as const;
   assert.equal(dueWorld().entry('dns', fenced).decides().kind, 'failover');
-  blockedBy(notFenced().entry('dns', fenced).decides(), 'proof', /failover\.proof: fenced demands one/);
+  blockedBy(
+    notFenced().entry('dns', fenced).decides(),
+    'proof',
+    /failover\.proof: fenced requires stronger proof/,
+  );
   assert.equal(hanging().entry('dns', fenced).decides().kind, 'failover');
 });
 test('blocks with two votes and no fence', () => {
@@ -115,7 +130,7 @@ test('fails over with two votes if the node is fenced', () => {
 });
 test('a responding address prevents the fence of a node', () => {
   const w = notFenced().plug('pve1').answers('dns', 'refused');
-  blockedBy(w.decides(), 'proof', /dns on pve1 answers/);
+  blockedBy(w.decides(), 'proof', /dns on pve1 responds/);
 });
 
 // Other copies: a superseded original on a node that has failed again
@@ -130,12 +145,12 @@ test('a superseded original must not be able to start when its node recovers', (
   const w = again()
     .reads('pve1', 'off')
     .but((x) => void (x.view.mayGuard = false));
-  blockedBy(w.decides(), 'return', /CT 101 on pve1 would start by itself/);
+  blockedBy(w.decides(), 'return', /CT 101 on pve1 would start when its node recovers/);
   assert.equal(w.guard('pve1', 101).decides().kind, 'failover');
 });
 test('a superseded original on an online node must be stopped', () => {
   const w = world().copy().answers('dns', 'silent').failed().record('dns', { restartedAt: 1 });
-  blockedBy(w.decides(), 'proof', /CT 101 is running there/);
+  blockedBy(w.decides(), 'proof', /CT 101 is running/);
   assert.equal(w.stops('pve1', 101).decides().action?.epoch, 2);
 });
 test('a copy on a failed node gets the next epoch while its original is stopped on an online node', () => {
@@ -158,7 +173,7 @@ test('a copy on a failed node gets the next epoch while its original is stopped 
 // Return
 test('an original that would start when its node recovers blocks, unless the inventory accepts the risk', () => {
   const w = dueWorld().but((x) => void (x.view.mayGuard = false));
-  blockedBy(w.decides(), 'return', /would start by itself/);
+  blockedBy(w.decides(), 'return', /would start when its node recovers/);
   const accepted = w.entry('dns', { failover: { returnRisk: 'accepted' } });
   assert.equal(accepted.decides().action?.retire, 'risk-accepted');
 });
@@ -171,7 +186,7 @@ test('blocks without a usable backup, and gives the reasons', () => {
 test('blocks on a backup older than the RPO, and names the command that accepts the loss', () => {
   const w = dueWorld().but((x) => void (x.observation.backups = [backupOf({ minutes: 25 * 60 })]));
   const decision = w.decides();
-  blockedBy(decision, 'backup', /1 d 1 h old, and backup.maxAge is 1 d/);
+  blockedBy(decision, 'backup', /1 d 1 h old, but backup.maxAge is 1 d/);
   assert.match(
     decision.gates.find((g) => g.gate === 'backup')?.flip ?? '',
     /failover dns --backup nas:backup\/ct101-1500min --accept-data-loss 25h/,
@@ -196,7 +211,7 @@ test('a backup does not age while the node is down, because only lost data count
   assert.equal(decision.kind, 'failover', decision.why);
   assert.match(
     decision.gates.find((g) => g.gate === 'backup')?.evidence ?? '',
-    /1 d 6 h old \(23 h when its node fell silent\)/,
+    /1 d 6 h old \(23 h when its node stopped responding\)/,
   );
   // The loss to accept stays the same, however late an operator reads this.
   for (const hours of [2, 9])
@@ -205,14 +220,14 @@ test('a backup does not age while the node is down, because only lost data count
       /--accept-data-loss 30h/,
     );
   // There was no poll for five hours, so the guest may have recovered and written data.
-  blockedBy(aged(30 * 60, 7, 5), 'backup', /1 d 6 h old, and backup.maxAge/);
+  blockedBy(aged(30 * 60, 7, 5), 'backup', /1 d 6 h old, but backup.maxAge/);
 });
 test('a backup counts with its full age if the state is lost', () => {
   const w = dueWorld().but((x) => {
     x.observation.backups = [backupOf({ minutes: 30 * 60 })];
     delete x.state.silent['home/pve1'];
   });
-  blockedBy(w.decides(), 'backup', /1 d 6 h old, and backup.maxAge/);
+  blockedBy(w.decides(), 'backup', /1 d 6 h old, but backup.maxAge/);
 });
 test('MACs of another vmid than the current one do not identify its backups', () => {
   const w = dueWorld().but((x) => {
@@ -220,7 +235,7 @@ test('MACs of another vmid than the current one do not identify its backups', ()
     assert.ok(identity != null);
     x.record('dns', { identity: { ...identity, vmid: 999 } });
   });
-  blockedBy(w.decides(), 'backup', /fell silent before its MAC addresses had been read/);
+  blockedBy(w.decides(), 'backup', /stopped responding before the guest's MAC addresses were read/);
   assert.equal(w.entry('dns', { macs: ['BC:24:11:00:01:01'] }).decides().kind, 'failover');
 });
 
@@ -228,7 +243,7 @@ test('MACs of another vmid than the current one do not identify its backups', ()
 test('blocks if no node can take the guest, and gives a reason for each node', () => {
   const w = dueWorld().but((x) => void (x.view.storages = []));
   const decision = w.decides();
-  blockedBy(decision, 'target', /home\/pve2:? storage local is not there; home\/pve3:? storage local/);
+  blockedBy(decision, 'target', /home\/pve2:? storage local was not found; home\/pve3:? storage local/);
   assert.equal(decision.rejected.length, 2);
 });
 test('a requested target is the only candidate', () => {
@@ -278,7 +293,7 @@ test('a stale observation proves nothing', () => {
       .but((w) => void (w.now += MINUTE))
       .decides(),
     'proof',
-    /reads are 60 s old/,
+    /last poll is 60 s old/,
   );
 });
 test('a healthy source with a superseded original is left alone', () => {

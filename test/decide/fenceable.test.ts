@@ -35,58 +35,62 @@ const forbidden: readonly (readonly [string, RegExp, World])[] = [
       (w) => void (w.fences['pve1'] = [{ driver: 'pve' }, { driver: 'ssh' }, { driver: 'ha-watchdog' }]),
     ),
   ],
-  ['it is online', /no node with quorum calls/, world().plug('pve1')],
-  ['the view has no quorum', /no node with quorum calls/, dead().but((w) => void (w.view.quorate = false))],
+  ['it is online', /no node with quorum reports pve1 as offline/, world().plug('pve1')],
+  [
+    'the view has no quorum',
+    /no node with quorum reports pve1 as offline/,
+    dead().but((w) => void (w.view.quorate = false)),
+  ],
   [
     'it is a stand-alone node',
-    /no node with quorum calls/,
+    /no node with quorum reports pve1 as offline/,
     dead().but((w) => void (w.view.standalone = true)),
   ],
   [
     'it is not listed in the cluster',
-    /no node with quorum calls/,
+    /no node with quorum reports pve1 as offline/,
     dead().but((w) => void w.view.nodes.shift()),
   ],
   [
     'the ProxWarden host is the other one of two nodes, without a QDevice',
-    /neither may power off the other/,
+    /runs on the other node of a two-node cluster without a QDevice/,
     dead().but((w) => void (w.view.runnerOnOne = true)),
   ],
-  ['its API responds', /API of pve1 answers/, dead().but((w) => void (w.node('pve1').apiAnswers = true))],
+  ['its API responds', /API of pve1 responds/, dead().but((w) => void (w.node('pve1').apiAnswers = true))],
   [
     'its API was not queried',
-    /API of pve1 answers/,
+    /API of pve1 responds/,
     dead().but((w) => void (w.node('pve1').apiAnswers = null)),
   ],
   [
     'its endpoint responds, without quorum',
-    /API of pve1 answers/,
+    /API of pve1 responds/,
     dead().but((w) => void Object.assign(w.view.endpoints[0] ?? {}, { ok: true })),
   ],
   [
     'its own address responds to a ping',
-    /pve1 answers a ping \(10\.0\.0\.11\)/,
+    /pve1 responds to ping \(10\.0\.0\.11\)/,
     dead().but((w) => void (w.node('pve1').pingAnswers = true)),
   ],
   [
     'two quorate views differ',
-    /disagree: .* so pve1 is not powered off/,
+    /disagree \(.* so pve1 will not be fenced/,
     dead().but((w) => void Object.assign(w.view.endpoints[2] ?? {}, { online: ['pve3'] })),
   ],
-  ['the guest itself responds', /dns on pve1 answers/, dead().answers('dns', 'refused')],
+  ['the guest itself responds', /dns on pve1 responds/, dead().answers('dns', 'refused')],
   [
     'another guest on it responds',
-    /web on pve1 answers/,
+    /web on pve1 responds/,
     world().has({ name: 'web', vmid: 102 }).dies('pve1').plug('pve1').answers('web', 'ok'),
   ],
   [
     'a copy that was failed over to it responds',
-    /web on pve1 answers/,
+    /web on pve1 responds/,
     webCopyOn('pve1').dies('pve1').plug('pve1').answers('web', 'ok'),
   ],
   [
     'a later copy on it responds, and an earlier one is elsewhere',
-    /web on pve1 answers/,
+    /web on pve1 responds/,
     webCopyOn('pve3')
       .copy({ container: 'web', node: 'pve1', epoch: 2, vmid: 2_000_102 })
       .dies('pve1')
@@ -95,7 +99,7 @@ const forbidden: readonly (readonly [string, RegExp, World])[] = [
   ],
   [
     'an unstarted copy elsewhere does not explain the response',
-    /web on pve1 answers/,
+    /web on pve1 responds/,
     world()
       .has({ name: 'web', vmid: 102 })
       .copy({ container: 'web', node: 'pve3', vmid: 1_000_102, phase: 'restored' }, 'stopped', false)
@@ -105,7 +109,7 @@ const forbidden: readonly (readonly [string, RegExp, World])[] = [
   ],
   [
     'a lineage line under the wrong vmid does not explain the response',
-    /web on pve1 answers/,
+    /web on pve1 responds/,
     world()
       .has({ name: 'web', vmid: 102 })
       .but((w) => w.view.lineages.push({ node: 'pve3', vmid: 555, line: lineOf({ container: 'web' }) }))
@@ -134,7 +138,7 @@ test('a fence that has failed in three runs is retried with growing delays', () 
       NOW + ms,
     );
   assert.equal(after(2, MINUTE), null);
-  assert.equal(after(3, MINUTE), 'its fence has failed in 3 runs; ProxWarden tries it again in 1 min');
+  assert.equal(after(3, MINUTE), 'fencing has failed in 3 runs; next attempt in 1 min');
   assert.equal(after(3, 2 * MINUTE), null);
   assert.notEqual(after(4, 3 * MINUTE), null);
   assert.notEqual(after(50, 14 * MINUTE), null, 'the delay grows to 15 minutes');

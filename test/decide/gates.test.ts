@@ -11,11 +11,16 @@ test('a failover that is due passes every gate', () => {
 
 /** Gates for automatic actions. A manual request passes them. */
 const automatic: readonly (readonly [string, string, RegExp, (w: World) => World])[] = [
-  ['auto is false', 'auto', /does not allow/, (w) => w.entry('dns', { failover: { auto: false } })],
+  [
+    'auto is false',
+    'auto',
+    /automatic failover is off/,
+    (w) => w.entry('dns', { failover: { auto: false } }),
+  ],
   [
     'an earlier operation ended in error',
     'error',
-    /hands off since op-1: it broke/,
+    /in the error state since op-1: it broke/,
     (w) => w.record('dns', { error: { at: NOW, reason: 'it broke', operation: 'op-1' } }),
   ],
   [
@@ -33,7 +38,7 @@ const automatic: readonly (readonly [string, string, RegExp, (w: World) => World
   [
     'the hour’s limit is reached',
     'limits',
-    /6 failovers within the hour/,
+    /6 failovers in the last hour/,
     (w) => hour(w, [1, 2, 3, 4, 5, 59]),
   ],
   [
@@ -45,13 +50,13 @@ const automatic: readonly (readonly [string, string, RegExp, (w: World) => World
   [
     'the run’s limit is reached',
     'limits',
-    /0 failovers in this run, the limit is 0/,
+    /0 failovers in this run, and the limit is 0/,
     (w) => w.but(() => Object.assign(w.limits, { failoversPerRun: 0, failoversPerHour: 6 })),
   ],
   [
     'it was failed over twice today',
     'flapping',
-    /2 times within 24 h and fails again/,
+    /2 times within 24 h and is failing again/,
     (w) => w.record('dns', { autoFailovers: [NOW - 23 * HOUR, NOW - 2 * HOUR] }),
   ],
   [
@@ -60,7 +65,7 @@ const automatic: readonly (readonly [string, string, RegExp, (w: World) => World
     /2 times within 24 h/,
     (w) => w.record('dns', { autoFailovers: [NOW + HOUR, NOW + 30 * HOUR] }),
   ],
-  ['two of three nodes are down', 'nodes', /2 of 3 nodes are down/, (w) => w.dies('pve3')],
+  ['two of three nodes are down', 'nodes', /2 of 3 nodes are offline/, (w) => w.dies('pve3')],
 ];
 
 /** No fence reports the failed node off, and the inventory accepts the proof "unreachable". */
@@ -113,13 +118,13 @@ const safety: readonly (readonly [string, string, RegExp, (w: World) => World])[
   [
     'the HA manager runs it',
     'ha',
-    /HA manager runs ct:101/,
+    /ct:101 is managed by Proxmox VE HA/,
     (w) => w.but(() => w.view.ha.push({ sid: 'ct:101', state: 'started', group: null, comment: '' })),
   ],
   [
     'whether the HA manager runs it is not known',
     'ha',
-    /can't tell/,
+    /cannot determine/,
     (w) => w.but(() => (w.view.haProblem = 'HA entries: 403')),
   ],
 ];
@@ -155,18 +160,18 @@ test('does not advise restoring quorum if every endpoint denies access', () => {
   };
   assert.match(
     shut('tls', 3),
-    /^compare the certificate with `pvenode cert info` on its node, then put its fingerprint/,
+    /^compare the certificate with `pvenode cert info` on its node, then set its fingerprint/,
   );
-  assert.match(shut('auth', 3), /^give the inventory's api\.token/);
+  assert.match(shut('auth', 3), /^set a valid api\.token/);
   assert.match(shut('network', 3), /^make an endpoint of the cluster reachable/);
   assert.match(shut('tls', 1), /^restore quorum, or make/);
 });
 
 test('waits up to an hour for a backup that holds the lock, and leaves the lock of an interrupted one to an operator', () => {
   for (const [cut, minutes, kind, why] of [
-    [false, 59, 'wait', /a backup of CT 101 on pve1 is being made/],
-    [false, 61, 'blocked', /a backup of CT 101 on pve1 is being made/],
-    [true, 5, 'blocked', /still locked by a backup that was cut short/],
+    [false, 59, 'wait', /a backup of CT 101 on pve1 is running/],
+    [false, 61, 'blocked', /a backup of CT 101 on pve1 is running/],
+    [true, 5, 'blocked', /still locked by an interrupted backup/],
   ] as const) {
     const w = world()
       .answers('dns', 'refused')
@@ -245,7 +250,7 @@ test('views that disagree block automatic and manual failovers', () => {
   assert.equal(w.decides().kind, 'wait');
   const byHand = w.decides('dns', { mode: 'by-hand' });
   assert.deepEqual([byHand.kind, failedGates(byHand)[0]], ['blocked', 'quorum']);
-  assert.match(byHand.why, /the views of cluster home disagree/);
+  assert.match(byHand.why, /the nodes of cluster home disagree/);
 });
 
 test('an error state from when the node was online does not block the failover after the node fails', () => {
@@ -260,7 +265,7 @@ test('failed failovers are retried with growing delays', () => {
   assert.equal(after(2, NOW).kind, 'failover');
   const waits = after(4, NOW - MINUTE);
   assert.equal(waits.kind, 'wait');
-  assert.match(waits.why, /retry: its last 4 failovers came to nothing; ProxWarden tries again in 3 min/);
+  assert.match(waits.why, /retry: the last 4 failovers did not succeed; next attempt in 3 min/);
   assert.equal(after(4, NOW - 4 * MINUTE).kind, 'failover');
 });
 
@@ -301,7 +306,7 @@ test('all guests of a fenced node count as one failover, without a cooldown', ()
   }));
   assert.equal(moved(w), 10);
   w.state.failovers.push(NOW - 5);
-  assert.match(w.decides().why, /6 failovers within the hour, the limit is 6/);
+  assert.match(w.decides().why, /6 failovers in the last hour, and the limit is 6/);
   // This run has moved one of the ten already, and the rest belong to it.
   w.state.failovers.pop();
   w.state.failovers.push(NOW - 6);

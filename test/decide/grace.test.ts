@@ -90,7 +90,7 @@ const silent = (seconds: number): World =>
 test('the decision during the grace period is to wait, and gives the time left', () => {
   const early = silent(20).decides();
   assert.equal(early.kind, 'wait');
-  assert.match(early.why, /^grace: pve1 gets another 35 s to come back by itself \(nodeGrace\)$/);
+  assert.match(early.why, /^grace: pve1 has 35 s left to recover \(nodeGrace\)$/);
   assert.deepEqual(failedGates(early), ['grace']);
   assert.equal(silent(60).decides().kind, 'failover');
 });

@@ -52,7 +52,10 @@ test('predicts that a node’s QEMU is too old for a machine type, or has droppe
 test('predicts that a processor lacks flags that the CPU type needs', () => {
   const lacks = (config: Readonly<Record<string, string>>): string => said(config, { flags: FLAGS });
   assert.equal(lacks({ cpu: 'x86-64-v3' }), '');
-  assert.match(lacks({ cpu: 'x86-64-v4,flags=+aes' }), /^its processor lacks avx512f, .* x86-64-v4 needs$/);
+  assert.match(
+    lacks({ cpu: 'x86-64-v4,flags=+aes' }),
+    /^the node's processor lacks avx512f, .* x86-64-v4 needs$/,
+  );
   assert.match(lacks({ cpu: 'cputype=Haswell' }), /lacks hle and rtm, which the CPU type Haswell needs/);
   assert.match(lacks({ cpu: 'EPYC-Rome' }), /sse4a/);
   for (const cpu of ['host', 'kvm64', 'max', 'Haswell-noTSX', 'custom-mine'])

@@ -69,7 +69,7 @@ test('follows a change of guest type only while the previous node responds', () 
   assert.equal(current, null);
   assert.match(
     problems.join(),
-    /^dns was CT 101 on pve1, which is silent, and its vmid is that of VM 101 on pve2/,
+    /^dns was CT 101 on pve1, which does not respond, and its vmid now belongs to VM 101 on pve2/,
   );
 });
 
@@ -156,14 +156,14 @@ test('two copies of one epoch are a problem', () => {
         line: lineOf({ node: 'pve3', vmid: 2_000_101 }),
       });
     });
-  assert.match(of(w).problems.join(), /two copies of dns have the epoch 1/);
+  assert.match(of(w).problems.join(), /two copies of dns are both generation 1/);
 });
 
 test('a vmid in the inventory that differs from the lineage is drift, and that guest is not a copy', () => {
   const w = world().copy().runs('pve3', 150);
   w.entry('dns', { vmid: 150 });
   const seen = of(w);
-  assert.match(seen.problems.join(), /says that dns is CT 150, the notes of its copies say CT 101/);
+  assert.match(seen.problems.join(), /lists dns as CT 150, but the notes of its copies refer to CT 101/);
   assert.equal(seen.current, 'pve2/1000101@1');
   assert.deepEqual(seen.superseded, []);
 });
@@ -173,7 +173,7 @@ test('a copy with a vmid of another pool is drift, even if the lineage no longer
     .copy({ epoch: 2, supersedes: 'pve2/1000101@1' })
     .runs('pve3', 150)
     .but((x) => x.entry('dns', containerOf({ vmid: 150 })));
-  assert.match(of(w).problems.join(), /says that dns is CT 150, the notes of its copies say CT 2000101/);
+  assert.match(of(w).problems.join(), /lists dns as CT 150, but the notes of its copies refer to CT 2000101/);
 });
 
 test('deleting the original and the first copy causes no drift', () => {
@@ -191,7 +191,7 @@ test('a guest that was renamed after its failover is drift', () => {
     .but((x) => {
       x.guests['resolver'] = containerOf({ name: 'resolver' });
     });
-  assert.match(of(w, 'resolver').problems.join(), /CT 101 has been taken over by dns/);
+  assert.match(of(w, 'resolver').problems.join(), /CT 101 was replaced by a copy of dns/);
 });
 
 test('a renamed guest’s copy on our vmids is drift, even if the lineage no longer names the original', () => {
@@ -214,7 +214,10 @@ test('a copy that the state knows and the cluster does not is a problem', () => 
       x.view.guests = x.view.guests.filter((g) => g.vmid === 101);
       x.view.lineages = [];
     });
-  assert.match(of(w).problems.join(), /the state knows dns as CT 1000101 on pve2, and the cluster does not/);
+  assert.match(
+    of(w).problems.join(),
+    /dns was last seen as CT 1000101 on pve2, but that copy is no longer in the cluster/,
+  );
 });
 
 test('with an empty state, a copy on a failed node may be a later one', () => {
@@ -224,7 +227,7 @@ test('with an empty state, a copy on a failed node may be a later one', () => {
     .but((x) => {
       x.state.containers = {};
     });
-  assert.match(of(w).problems.join(), /CT 1000101 on pve2 may be a later copy of dns/);
+  assert.match(of(w).problems.join(), /CT 1000101 on pve2 may be a newer copy of dns/);
 });
 
 test('a guest on a failed node may be a later copy even after the list has dropped its tag', () => {
@@ -235,7 +238,7 @@ test('a guest on a failed node may be a later copy even after the list has dropp
     .but((x) => {
       x.state.containers = {};
     });
-  assert.match(of(w).problems.join(), /CT 1000101 on pve2 may be a later copy of dns/);
+  assert.match(of(w).problems.join(), /CT 1000101 on pve2 may be a newer copy of dns/);
 });
 
 test('a later copy on a failed node is a problem although an earlier one can be read', () => {
@@ -247,7 +250,7 @@ test('a later copy on a failed node is a problem although an earlier one can be 
     .but((x) => {
       x.state.containers = {};
     });
-  assert.match(of(w).problems.join(), /CT 2000101 on pve3 may be a later copy of dns/);
+  assert.match(of(w).problems.join(), /CT 2000101 on pve3 may be a newer copy of dns/);
 });
 
 test('an earlier copy on a failed node is not a problem if there is a later one', () => {
@@ -257,16 +260,16 @@ test('an earlier copy on a failed node is not a problem if there is a later one'
 
 test('an untagged guest on a vmid of the pool is a problem until its description has been read', () => {
   const unread = world().but((x) => x.view.guests.push(guestOf('pve3', 1_000_101)));
-  assert.match(of(unread).problems.join(), /may be a later copy/);
+  assert.match(of(unread).problems.join(), /may be a newer copy/);
   for (const macs of [['BC:24:11:0F:0F:0F'], []])
     assert.deepEqual(of(world().runs('pve3', 1_000_101, {}, { macs })), ONLY_ORIGINAL);
 });
 
 const unlined: readonly (readonly [string, RegExp, () => World])[] = [
-  ['with our MAC', /its notes do not say what it is/, () => world().runs('pve3', 1_000_101)],
+  ['with our MAC', /its notes have no valid lineage line/, () => world().runs('pve3', 1_000_101)],
   [
     'when no MAC of ours is known',
-    /its notes do not say what it is/,
+    /its notes have no valid lineage line/,
     () =>
       world()
         .changeDetail('pve1', 101, { macs: [] })
@@ -275,12 +278,12 @@ const unlined: readonly (readonly [string, RegExp, () => World])[] = [
   ],
   [
     'that is being restored',
-    /is being made on pve3 right now/,
+    /is being created on pve3/,
     () => world().runs('pve3', 1_000_101, {}, { macs: [], lock: 'create', status: 'stopped' }),
   ],
   [
     'with a line from before the cluster was renamed',
-    /its notes do not say what it is/,
+    /its notes have no valid lineage line/,
     () => world().copy({ cluster: 'house' }, 'running', false),
   ],
 ];
@@ -292,7 +295,7 @@ test('with two alternating vmids, the one for the next epoch may hold a later co
   const two = { failover: { vmids: [1_000_101, 2_000_101] } };
   const base = () => world().entry('dns', two).copy({ epoch: 2, node: 'pve3', supersedes: 'pve2/2000101@1' });
   const later = base().but((x) => x.view.guests.push(guestOf('pve1', 1_000_101)));
-  assert.match(of(later).problems.join(), /CT 1000101 on pve1 may be a later copy/);
+  assert.match(of(later).problems.join(), /CT 1000101 on pve1 may be a newer copy/);
   const older = world()
     .entry('dns', two)
     .copy({ epoch: 2, node: 'pve3' })
@@ -361,7 +364,7 @@ test('a copy that an operation could not delete is pending while its cluster lis
   const left = world().but((w) => {
     w.view.guests = [...w.view.guests, guestOf('pve3', 1_000_101, { status: 'unknown' })];
   });
-  assert.match(of(left).problems.join(), /CT 1000101 on pve3 may be a later copy/);
+  assert.match(of(left).problems.join(), /CT 1000101 on pve3 may be a newer copy/);
   const state = (w: World) => ({ ...emptyGuestState(), ...w.state.containers['dns'], attempt });
   const known = copiesOf(left.container('dns'), left.observation, state(left));
   assert.deepEqual(

@@ -40,7 +40,7 @@ test('a kept copy never blocks the start of its original, even if its node fails
 test('a kept copy that was started blocks the start of its original', () => {
   const w = kept(stopped());
   w.changeDetail('pve2', 1_000_101, { status: 'running' });
-  assert.match(starting(w, ORIGINAL), /CT 1000101 is running there/);
+  assert.match(starting(w, ORIGINAL), /CT 1000101 is running/);
   const listed = kept(stopped()).dies('pve2');
   for (const guest of listed.view.guests) if (guest.vmid === 1_000_101) guest.status = 'running';
   assert.match(starting(listed, ORIGINAL), /CT 1000101 on pve2 is probably off/);
@@ -63,7 +63,7 @@ test('the next failover reuses a kept copy of the same backup', () => {
   const { action, why } = w.decides();
   assert.deepEqual(action?.kept, { ...KEPT, since: action?.kept?.since });
   assert.deepEqual([action?.target.node, action?.vmid, action?.epoch], ['pve2', 1_000_101, 1]);
-  assert.match(why, /CT 1000101 holds that backup already/);
+  assert.match(why, /CT 1000101 was already restored from that backup/);
 });
 
 test('a copy that another host has kept is not reused, and the next copy gets another vmid', () => {
@@ -80,8 +80,8 @@ test('a kept copy is deleted once the guest is healthy, a later copy has taken o
     verdict: Parameters<typeof whyNoLongerReusable>[1]['verdict'] = unhealthy,
   ) => whyNoLongerReusable(KEPT, { verdict, copies: { current }, observation: { backups } });
   assert.equal(why(ORIGINAL), null);
-  assert.match(why(ORIGINAL, [own], { kind: 'healthy', reason: '' }) ?? '', /answers/);
-  assert.match(why(at('pve3/2000101@2')) ?? '', /later copy/);
+  assert.match(why(ORIGINAL, [own], { kind: 'healthy', reason: '' }) ?? '', /is healthy/);
+  assert.match(why(at('pve3/2000101@2')) ?? '', /newer copy/);
   assert.match(why(ORIGINAL, [own, backupOf({ volid: 'nas:backup/newer', at: NOW })]) ?? '', /newer backup/);
   assert.equal(
     why(ORIGINAL, [own, backupOf({ volid: 'nas:backup/half', at: NOW, unfinished: 'it is being written' })]),

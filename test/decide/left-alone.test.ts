@@ -52,35 +52,35 @@ test('may lower the votes of a node that was in the last quorum and has run sinc
 });
 
 const REFUSED: readonly (readonly [string, Parameters<typeof why>, RegExp])[] = [
-  ['the node has booted since', [{ bootedAt: NOW - MINUTE }], /it has booted since/],
+  ['the node has booted since', [{ bootedAt: NOW - MINUTE }], /pve2 has rebooted since/],
   [
     'the other node continued alone',
     [{}, { quorum: { at: NOW - MINUTE, booted: { pve1: BOOTED } } }],
-    /it was not there when the cluster last had quorum/,
+    /pve2 was offline when the cluster last had quorum/,
   ],
-  ['the state is lost', [{}, { quorum: null }], /nobody has seen it with quorum/],
+  ['the state is lost', [{}, { quorum: null }], /never seen pve2 with quorum/],
   [
     'there was no run for an hour',
     [{}, { quorum: { at: NOW - HOUR, booted: { pve2: BOOTED } } }],
-    /nobody has watched it since 1 h ago/,
+    /last saw pve2 with quorum 1 h ago/,
   ],
   [
     'the clock was set back',
     [{}, { quorum: { at: NOW + HOUR, booted: { pve2: BOOTED } } }],
-    /nobody has watched it since/,
+    /the clock was set back since ProxWarden last saw pve2 with quorum/,
   ],
   ['the QDevice does not respond', [{ device: 'silent' }], /the QDevice does not vote either/],
-  ['corosync-qdevice is not running', [{ device: 'unheard' }], /corosync-qdevice has ended/],
-  ['a node has two votes', [{ votes: 3 }], /not one vote each/],
+  ['corosync-qdevice is not running', [{ device: 'unheard' }], /corosync-qdevice is not running/],
+  ['a node has two votes', [{ votes: 3 }], /do not have one vote each/],
   [
     'the ProxWarden host is one of the nodes',
     [{}, { machine: { addresses: ['10.0.0.11'] } }],
-    /this machine is one of the two/,
+    /ProxWarden runs on one of the two/,
   ],
   [
     'the ProxWarden host is a guest of the remaining node',
     [{}, { machine: { macs: ['BC:24:11:00:00:05'] } }],
-    /this machine is CT 105 \(watch\) on pve2/,
+    /ProxWarden runs in CT 105 \(watch\) on pve2/,
   ],
 ];
 for (const [name, given, expected] of REFUSED)
@@ -115,13 +115,17 @@ const ALONE: readonly (readonly [string, (w: World) => unknown, RegExp | null])[
     (w) => untried(w.reads('pve1', 'unknown', 'manual')),
     /has never been seen/,
   ],
-  ['the failed node’s plug was never rehearsed', untried, /has never been seen to take it down/],
-  ['the failed node has no plug', (w) => delete w.fences['pve1'], /has no fence that could prove it off/],
-  ['there is no canary', (w) => (w.observation.canaries = []), /no canary vouches/],
+  ['the failed node’s plug was never rehearsed', untried, /has never been seen to power off that node/],
+  [
+    'the failed node has no plug',
+    (w) => delete w.fences['pve1'],
+    /has no fence device that could prove that it is off/,
+  ],
+  ['there is no canary', (w) => (w.observation.canaries = []), /no canary is configured/],
   [
     'the canaries do not respond either',
     (w) => (w.observation.canaries = [probeOf('silent'), probeOf('silent')]),
-    /only 0 of 2 canaries answer/,
+    /only 0 of 2 canaries respond/,
   ],
   [
     'all canaries are guests of the failed node',
@@ -129,7 +133,7 @@ const ALONE: readonly (readonly [string, (w: World) => unknown, RegExp | null])[
       w.record('dns', { identity: { ...identityOf(), ips: ['10.0.0.53'] } });
       w.observation.canaries = [{ ...probeOf('silent'), address: '10.0.0.53' }];
     },
-    /no canary vouches/,
+    /no canary is configured/,
   ],
   [
     'only the internet is down',

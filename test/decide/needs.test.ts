@@ -35,7 +35,7 @@ test('a guest that began to fail when another was stopped is not moved, and aler
   assert.equal(failing().decides('cloud').kind, 'failover');
   assert.match(
     said(without(failing(), 4).decides('cloud')),
-    /^wait: needs: it began to fail when dns was down/,
+    /^wait: needs: the guest started to fail while dns was down/,
   );
   const long = without(failing(), 92).record('cloud', { firstFailureAt: NOW - 90 * MINUTE });
   assert.match(said(long.decides('cloud')), /^blocked: needs: .*dns/);
@@ -60,7 +60,7 @@ test('a guest gets time to reconnect to a recovered dependency', () => {
 test('a dependency declared in the inventory is trusted', () => {
   assert.equal(without(failing([]), 4).decides('cloud').kind, 'failover');
   const w = without(failing(['dns']), 600).record('cloud', { restartedAt: null });
-  assert.match(said(w.decides('cloud')), /^wait: needs: it needs dns/, 'not even restarted');
+  assert.match(said(w.decides('cloud')), /^wait: needs: the guest depends on dns/, 'not even restarted');
   assert.equal(w.decides('cloud', { mode: 'by-hand' }).kind, 'failover', 'an operator decides');
 });
 

@@ -68,7 +68,7 @@ test('a guest on an unresponsive node may be a later copy if it has the next cop
   w.view.lineages = w.view.lineages.map((l) =>
     l.vmid === 903 ? { ...l, line: { ...l.line, supersedes: 'pve2/901@1' } } : l,
   );
-  assert.match(problems().join(), /CT 902 on pve3 may be a later copy of dns/);
+  assert.match(problems().join(), /CT 902 on pve3 may be a newer copy of dns/);
 });
 
 test('finds copies with the alternating vmids of earlier versions, and suspects them if the state is empty', () => {
@@ -82,5 +82,5 @@ test('finds copies with the alternating vmids of earlier versions, and suspects 
   w.runs('pve3', 2_000_101).dies('pve3');
   assert.deepEqual(seen().problems, []);
   w.record('dns', { current: null });
-  assert.match(seen().problems.join(), /CT 2000101 on pve3 may be a later copy/);
+  assert.match(seen().problems.join(), /CT 2000101 on pve3 may be a newer copy/);
 });

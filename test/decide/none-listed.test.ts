@@ -14,7 +14,7 @@ test('advises that an empty backup server may hold backups of another user', () 
   };
   assert.match(
     noBackupsAdvice({ storages: [{ ...storage, type: 'pbs' }] }, 'pbs'),
-    /^make one.*another user/,
+    /^create a backup.*another user/,
   );
   assert.doesNotMatch(noBackupsAdvice({ storages: [{ ...storage, type: 'nfs' }] }, 'pbs'), /another user/);
 });

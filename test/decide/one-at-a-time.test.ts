@@ -20,11 +20,11 @@ test('an automatic move waits while the node runs another backup, and a manual o
   const { kind, why } = w.decides();
   assert.deepEqual(
     [kind, why],
-    ['wait', 'busy: pve1 is making a backup of guest 110, and a node makes one at a time'],
+    ['wait', 'busy: pve1 is running a backup of guest 110, and a node runs only one backup at a time'],
   );
   const asked = w.decides('dns', { mode: 'planned' });
   assert.equal(asked.kind, 'failover');
-  assert.match(asked.gates.find(({ gate }) => gate === 'busy')?.evidence ?? '', /CT 101 runs on until/);
+  assert.match(asked.gates.find(({ gate }) => gate === 'busy')?.evidence ?? '', /CT 101 keeps running until/);
 });
 
 test('does not wait for a backup on a failed source node', () => {

@@ -41,9 +41,9 @@ test('an orphaned VM is called a VM, and is not stopped with lxc-stop', () => {
   });
   const [orphan] = orphansOf(w.container(), w.view);
   assert.deepEqual(orphan, { node: 'pve1', vmid: 101, type: 'qemu' });
-  assert.match(problem(w) ?? '', /lxc-stop ends containers only/);
+  assert.match(problem(w) ?? '', /lxc-stop cannot stop a VM/);
   const copies = copiesOf(w.container(), w.observation, w.state.containers['dns']);
-  assert.match(orphanAdvice(orphan, copies), /on pve1, `kill \$\(cat \/var\/run\/qemu-server\/101\.pid\)`/);
+  assert.match(orphanAdvice(orphan, copies), /`kill \$\(cat \/var\/run\/qemu-server\/101\.pid\)` on pve1/);
 });
 
 test('an orphan may be stopped if a later copy has taken over', () => {
@@ -59,7 +59,7 @@ const NOT: readonly (readonly [string, (w: World) => unknown, RegExp])[] = [
       w.view.details = [];
       w.record('dns', { current: null });
     },
-    /no copy of dns has taken over/,
+    /no copy of dns has replaced the orphan/,
   ],
   [
     'no config at all',
@@ -69,19 +69,19 @@ const NOT: readonly (readonly [string, (w: World) => unknown, RegExp])[] = [
       w.view.details = [];
       w.copy();
     },
-    /no node has a config of CT 101/,
+    /no node has a ProxWarden-managed config of CT 101/,
   ],
-  ['only observed', (w) => w.entry('dns', { mode: 'observe' }), /mode: observe, which never acts/],
+  ['only observed', (w) => w.entry('dns', { mode: 'observe' }), /mode: observe, which allows no action/],
   [
     'the node has not rejoined the cluster',
     (w) => void Object.assign(w.node('pve1'), { online: false }),
-    /not in the cluster again/,
+    /has not rejoined the cluster/,
   ],
-  ['no quorum', (w) => void (w.view.quorate = false), /no node with quorum answers/],
+  ['no quorum', (w) => void (w.view.quorate = false), /no node with quorum responds/],
   [
     'a copy is being created',
     (w) => w.copy({ epoch: 2, node: 'pve3', phase: 'restored' }, 'stopped', false),
-    /a copy is being made/,
+    /a copy is being created/,
   ],
   [
     'drift',
@@ -98,7 +98,7 @@ for (const [what, change, why] of NOT)
 
 test('a node is not rebooted if other guests run on it or quorum depends on it', () => {
   const beside = orphaned().but((w) => w.view.guests.push(guestOf('pve1', 200, { type: 'qemu' })));
-  assert.match(problem(beside, 'reboot') ?? '', /other guests run on pve1.*VM 200/);
+  assert.match(problem(beside, 'reboot') ?? '', /a reboot of pve1 would stop other guests.*VM 200/);
   assert.equal(problem(beside), null);
   const stranger = orphaned().but((w) => w.node('pve1').netstat?.push(300));
   assert.match(problem(stranger, 'reboot') ?? '', /300/);
@@ -108,7 +108,7 @@ test('a node is not rebooted if other guests run on it or quorum depends on it',
   assert.match(problem(restored, 'reboot') ?? '', /CT 200 on pve1 is locked \(create\)/);
   assert.equal(problem(restored), null);
   const few = orphaned().but((w) => void Object.assign(w.node('pve3'), { online: false }));
-  assert.match(problem(few, 'reboot') ?? '', /without pve1 the others would have no quorum/);
+  assert.match(problem(few, 'reboot') ?? '', /without pve1 the cluster would lose quorum/);
 });
 
 test('the node’s setting overrides the cluster’s, and the default is to notify', () => {

@@ -44,18 +44,18 @@ const refused = (w: World): unknown => w.answers('dns', 'refused');
 
 test('three short outages within an hour are reported, and five allow a move', () => {
   const told = after('huuhhuuhhuuh', refused);
-  assert.equal(repeatedOutagesText(told, false, NOW), 'down 3 times within the last hour, for 6 min in all');
+  assert.equal(repeatedOutagesText(told, false, NOW), 'down 3 times in the last hour, 6 min in total');
   assert.equal(outageFailoverReason(told), null);
   assert.match(
     outageFailoverReason(after('huuh'.repeat(5), refused)) ?? '',
-    /^down 5 times .* 10 min in all$/,
+    /^down 5 times .* 10 min in total$/,
   );
 });
 
 test('repeated outages are reported until the last one expires', () => {
   const one = after('huuhh', refused);
   assert.equal(repeatedOutagesText(one, false, NOW), null);
-  assert.equal(repeatedOutagesText(one, true, NOW), 'down once within the last hour, for 2 min in all');
+  assert.equal(repeatedOutagesText(one, true, NOW), 'down once in the last hour, 2 min in total');
   assert.equal(repeatedOutagesText(one, true, NOW + 2 * HOUR), null, 'although there has been no run since');
   assert.equal(repeatedOutagesText(after(`huuh${'h'.repeat(61)}`, refused), true, NOW), null);
 });
@@ -126,7 +126,7 @@ test('moves a guest with repeated outages while it is healthy, without fencing i
   const { kind, action, verdict } = shaky().plug('pve1').decides();
   assert.equal(kind, 'failover');
   assert.deepEqual([action?.sourceAlive, action?.fence, action?.volid], [true, [], null]);
-  assert.match(verdict.reason, /^it answers now, and was down 5 times/);
+  assert.match(verdict.reason, /^healthy now, but was down 5 times/);
 });
 
 for (const [what, change] of [

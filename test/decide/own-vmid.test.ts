@@ -65,10 +65,7 @@ test('with its node down, the state lost and its predecessor deleted, a returned
   holds({ ...HOME, container: 'web' });
   assert.deepEqual(seen(w), ['pve1/101@0', [], '']);
   holds({ ...HOME, node: 'pve3', epoch: 3 });
-  assert.match(
-    String(seen(w)),
-    /CT 101 on pve1 may be a later copy of dns, since there has been one of epoch 3/,
-  );
+  assert.match(String(seen(w)), /CT 101 on pve1 may be a newer copy of dns \(generation 3 has existed\)/);
 });
 
 test('with its line removed and the state lost, neither a returned copy nor its predecessor is touched', () => {
@@ -79,7 +76,7 @@ test('with its line removed and the state lost, neither a returned copy nor its 
   assert.deepEqual(superseded, []);
   assert.match(
     String(problems),
-    /CT 101 on pve1 is a later copy of dns \(epoch 2\), and its notes do not say what it is/,
+    /CT 101 on pve1 is a newer copy of dns \(generation 2\), but its notes have no valid lineage line/,
   );
   assert.ok(failedGates(w.answers('dns', 'refused').failed().decides()).includes('lineage'));
 });
@@ -92,7 +89,7 @@ test('until the copy has returned, the vmid holds the original or its replacemen
         x.view.lineages = x.view.lineages.filter((l) => l.vmid !== 101);
       });
   assert.deepEqual(seen(bare({ tags: [RETIRED_TAG] })), ['pve2/1000101@1', ['pve1/101@0'], '']);
-  const being = /CT 101 on pve1 is being made right now, perhaps by another runner/;
+  const being = /CT 101 on pve1 is being created, possibly by another ProxWarden host/;
   assert.match(String(seen(bare({ lock: 'create' }))), being);
   // At first the copy has the notes of the guest that it replaces. A container that is being moved, and one that was given up,
   // no longer name a next copy.

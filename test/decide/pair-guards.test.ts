@@ -33,9 +33,9 @@ test('a node is not fenced while its peer has been fenced and not seen since', (
   const w = silentNode();
   const at = NOW - 10 * MINUTE;
   w.state.fenced[PEER] = { at, othersOnline: [] };
-  assert.match(why(w) ?? '', /pve2 has been fenced/);
+  assert.match(why(w) ?? '', /pve2 is already fenced/);
   w.state.lastSeenOnline[PEER] = at;
-  assert.match(why(w) ?? '', /pve2 has been fenced/);
+  assert.match(why(w) ?? '', /pve2 is already fenced/);
   w.state.lastSeenOnline[PEER] = at + MINUTE;
   assert.equal(why(w), null);
 });

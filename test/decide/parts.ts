@@ -222,7 +222,7 @@ export function probeOf(
 ): ProbeResult {
   switch (how) {
     case 'ok':
-      return { probe, ok: true, answered: true, latencyMs: 3, reason: 'answered in 3 ms', attempts: 1 };
+      return { probe, ok: true, answered: true, latencyMs: 3, reason: 'responded in 3 ms', attempts: 1 };
     case 'refused':
       return { probe, ok: false, answered: true, latencyMs: 1, reason: 'connection refused', attempts: 1 };
     case 'unasked':
@@ -233,7 +233,7 @@ export function probeOf(
         ok: false,
         answered: false,
         latencyMs: null,
-        reason: 'no answer within 1 s',
+        reason: 'no response within 1 s',
         attempts: 1,
       };
   }

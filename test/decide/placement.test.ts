@@ -50,21 +50,21 @@ test('lists all nodes that fit, in the inventory’s order', () => {
 });
 
 const rows: readonly (readonly [string, RegExp, (w: World) => void, Partial<PlacementInput>?])[] = [
-  ['an unreachable cluster', /no node with quorum answers in cluster office/, target('office', 'pve9')],
+  ['an unreachable cluster', /no node with quorum responds in cluster office/, target('office', 'pve9')],
   [
     'a cluster that is not in its list',
-    /nobody would look for a copy in cluster office/,
+    /does not monitor cluster office for copies/,
     () => undefined,
     { only: { cluster: 'office', node: 'pve9' } },
   ],
-  ['the guest’s current node', /there already/, target('home', 'pve1')],
+  ['the guest’s current node', /already on this node/, target('home', 'pve1')],
   ['an unknown node', /there is no node pve9/, target('home', 'pve9')],
-  ['no quorate view', /no node with quorum answers/, (w) => void (w.view.quorate = false)],
-  ['no view at all', /no node with quorum answers/, (w) => void (w.view.via = null)],
-  ['offline', /it is offline/, (w) => w.dies('pve2')],
-  ['its API does not respond', /API does not answer/, (w) => void (w.node('pve2').apiAnswers = false)],
-  ['its API was not queried', /API does not answer/, (w) => void (w.node('pve2').apiAnswers = null)],
-  ['no such storage', /storage local is not there/, (w) => void w.view.storages.splice(0)],
+  ['no quorate view', /no node with quorum responds/, (w) => void (w.view.quorate = false)],
+  ['no view at all', /no node with quorum responds/, (w) => void (w.view.via = null)],
+  ['offline', /the node is offline/, (w) => w.dies('pve2')],
+  ['its API does not respond', /API does not respond/, (w) => void (w.node('pve2').apiAnswers = false)],
+  ['its API was not queried', /API does not respond/, (w) => void (w.node('pve2').apiAnswers = null)],
+  ['no such storage', /storage local was not found/, (w) => void w.view.storages.splice(0)],
   [
     'the storage is not active',
     /local is not active/,
@@ -77,17 +77,17 @@ const rows: readonly (readonly [string, RegExp, (w: World) => void, Partial<Plac
   ],
   [
     'the storage is full',
-    /has 0 B free, and .* needed/,
+    /has 0 B free, but .* needed/,
     (w) => void (storage(w, 'pve2', 'local').used = 100 * GIB),
   ],
   [
     'it cannot access the backups',
-    /can't see the backup storage nas/,
+    /the backup storage nas is not available/,
     (w) => void (storage(w, 'pve2', 'nas').active = false),
   ],
   [
     'its guests use its memory',
-    /has 512 MiB of memory free, and 1 GiB are needed/,
+    /has 512 MiB of free memory, but 1 GiB are needed/,
     (w) => {
       w.node('pve2').memUsed = 15.5 * GIB;
       w.view.guests.push(guestOf('pve2', 300, { memUsed: 14.5 * GIB }));
@@ -96,7 +96,7 @@ const rows: readonly (readonly [string, RegExp, (w: World) => void, Partial<Plac
   ],
   [
     'incoming copies use its memory',
-    /has 0 B of memory free \(beside 16 GiB promised to others\), and 1 GiB are needed/,
+    /has 0 B of free memory \(after 16 GiB reserved for other guests\), but 1 GiB are needed/,
     () => undefined,
     {
       memoryUsed: GIB,
@@ -108,7 +108,7 @@ const rows: readonly (readonly [string, RegExp, (w: World) => void, Partial<Plac
   ],
   [
     'the vmid is taken',
-    /vmid 1000101 is taken by other on pve3/,
+    /vmid 1000101 is in use by other on pve3/,
     (w) => w.view.guests.push(guestOf('pve3', 1_000_101, { name: 'other' })),
   ],
 ];
@@ -177,7 +177,7 @@ test('a node with less free memory than the guest’s limit comes last, with a w
   );
   assert.deepEqual(both.unsure, []);
   const only = placed(w, { memory: 4 * GIB, memoryUsed: GIB, only: { cluster: 'home', node: 'pve2' } });
-  assert.deepEqual(only.unsure, ['on pve2: 512 MiB of memory free, and the copy may take 4 GiB']);
+  assert.deepEqual(only.unsure, ['on pve2: 512 MiB of free memory, but the copy may use 4 GiB']);
   assert.deepEqual(only.losses, []);
 });
 
@@ -187,15 +187,15 @@ test('reports the values that could not be compared', () => {
     storage(x, 'pve2', 'local').total = null;
   });
   assert.deepEqual(placed(w, { memory: null }).unsure, [
-    'what memory it needs is not known',
-    'how much memory pve2 has free is not known',
-    'how much room local has there is not known',
+    'the memory requirement of the guest is unknown',
+    'the free memory of pve2 is unknown',
+    'the free space of local on pve2 is unknown',
   ]);
   assert.deepEqual(placed(dead()).unsure, []);
   const due = dueWorld().but((x) => void (x.node('pve2').memUsed = null));
   assert.equal(
     due.decides().gates.find((g) => g.gate === 'target')?.evidence,
-    'pve2, then pve3; how much memory pve2 has free is not known',
+    'pve2, then pve3; the free memory of pve2 is unknown',
   );
 });
 
@@ -217,7 +217,7 @@ test('keepApart blocks if no other node is left, and names the other guest', () 
   assert.equal(kind, 'blocked');
   assert.equal(
     why,
-    'target: no node can take it: home/pve2: web is there, and they are kept apart (keepApart.dns)',
+    'target: no target node is available (home/pve2: web is on this node, and the guests must be kept apart (keepApart.dns))',
   );
 });
 

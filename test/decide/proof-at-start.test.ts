@@ -31,55 +31,51 @@ test('the copy may start if the original’s node is fenced and its autostart bl
   assert.deepEqual(problems(deadReady()), []));
 
 const alive: readonly (readonly [string, RegExp, (w: World) => unknown])[] = [
-  ['the original runs', /CT 101 is running there/, (w) => w.changeDetail('pve1', 101, { status: 'running' })],
+  ['the original runs', /CT 101 is running/, (w) => w.changeDetail('pve1', 101, { status: 'running' })],
   ['the original has onboot=1', /onboot=1/, (w) => w.changeDetail('pve1', 101, { onboot: true })],
-  ['netstat shows the original', /netstat there shows/, (w) => w.node('pve1').netstat?.push(101)],
+  ['netstat shows the original', /netstat of the node shows/, (w) => w.node('pve1').netstat?.push(101)],
   [
     'netstat shows it on a node without its config',
-    /runs as an orphan/,
+    /is running on pve3 without a config \(an orphan/,
     (w) => w.node('pve3').netstat?.push(101),
   ],
   [
     'HA wants the original started',
-    /HA manager wants/,
+    /requested HA state of ct:101 is started/,
     (w) => w.view.ha.push({ sid: 'ct:101', state: 'started', group: null, comment: '' }),
   ],
-  ['HA was not read', /HA wants is not known/, (w) => (w.view.haProblem = 'HA entries: 403')],
-  [
-    'something responds at its address',
-    /something answers at its address/,
-    (w) => w.answers('dns', 'refused'),
-  ],
-  ['the reads are old', /reads are 60 s old/, (w) => (w.now += MINUTE)],
-  ['no node with quorum responds', /no node with quorum answers/, (w) => (w.view.via = null)],
-  ['the responding node has no quorum', /no node with quorum answers/, (w) => (w.view.quorate = false)],
-  ['the cluster was not seen', /no node with quorum answers/, (w) => (w.observation.clusters = {})],
-  ['the target is offline', /node pve2 does not answer/, (w) => (w.node('pve2').online = false)],
+  ['HA was not read', /requested HA state is unknown/, (w) => (w.view.haProblem = 'HA entries: 403')],
+  ['something responds at its address', /the guest's address is in use/, (w) => w.answers('dns', 'refused')],
+  ['the reads are old', /last poll is 60 s old/, (w) => (w.now += MINUTE)],
+  ['no node with quorum responds', /no node with quorum responds/, (w) => (w.view.via = null)],
+  ['the responding node has no quorum', /no node with quorum responds/, (w) => (w.view.quorate = false)],
+  ['the cluster was not seen', /no node with quorum responds/, (w) => (w.observation.clusters = {})],
+  ['the target is offline', /node pve2 does not respond/, (w) => (w.node('pve2').online = false)],
   [
     'the target’s API does not respond',
-    /node pve2 does not answer/,
+    /node pve2 does not respond/,
     (w) => (w.node('pve2').apiAnswers = false),
   ],
   [
     'the copy can’t be read',
-    /can't be read on pve2/,
+    /cannot be read on pve2/,
     (w) => (w.view.details = w.view.details.filter((d) => d.vmid === 101)),
   ],
   ['the copy runs', /CT 1000101 is running/, (w) => w.changeDetail('pve2', 1_000_101, { status: 'running' })],
   [
     'the copy’s state is not known',
-    /of unknown state/,
+    /state of CT 1000101 is unknown/,
     (w) => w.changeDetail('pve2', 1_000_101, { status: null }),
   ],
   [
     'the HA manager would take the copy over',
-    /an HA entry ct:1000101 \(disabled\)/,
+    /the HA entry ct:1000101 \(disabled\)/,
     (w) => w.guard('pve2', 1_000_101),
   ],
   ['the copy is locked', /locked \(create\)/, (w) => w.changeDetail('pve2', 1_000_101, { lock: 'create' })],
   [
     'there is a later copy',
-    /later copy: CT 2000101 on pve3/,
+    /CT 2000101 on pve3 is a newer copy/,
     (w) => w.copy({ epoch: 2, node: 'pve3' }, 'stopped', false),
   ],
   [
@@ -89,7 +85,7 @@ const alive: readonly (readonly [string, RegExp, (w: World) => unknown])[] = [
   ],
   [
     'a later copy may be on a node that can’t be read',
-    /may be a later copy/,
+    /may be a newer copy/,
     (w) => w.view.guests.push(guestOf('pve3', 3_000_101)),
   ],
 ];
@@ -103,7 +99,7 @@ for (const [what, why, change] of alive)
 test('not started: the reads are old, and there is no other copy that has to be proven stopped', () => {
   const w = world().stops('pve1', 101).answers('dns', 'silent');
   w.now += MINUTE;
-  assert.match(problems(w, ORIGINAL, null).join('; '), /reads are 60 s old/);
+  assert.match(problems(w, ORIGINAL, null).join('; '), /last poll is 60 s old/);
 });
 
 /** The guest's list has a node in another cluster, which was seen `ageMs` ago. */
@@ -115,32 +111,32 @@ function seenElsewhere(w: World, ageMs: number): World {
 
 test('not started: a later copy may be in another cluster, which was seen too long ago or not at all', () => {
   assert.deepEqual(problems(seenElsewhere(ready(), 0)), []);
-  assert.deepEqual(problems(seenElsewhere(ready(), MINUTE)), ['the reads are 60 s old']);
+  assert.deepEqual(problems(seenElsewhere(ready(), MINUTE)), ['the last poll is 60 s old']);
   const unseen = seenElsewhere(ready(), 0);
   delete unseen.observation.clusters['cellar'];
-  assert.deepEqual(problems(unseen), ["cluster cellar can't be seen, and may hold a later copy of dns"]);
+  assert.deepEqual(problems(unseen), ['cluster cellar is unreachable and may contain a newer copy of dns']);
 });
 
 test('not started: the copy’s own cluster was seen too long ago, even if the inventory no longer names it', () => {
   const w = seenElsewhere(ready(), MINUTE).entry('dns', { nodes: [] });
-  assert.match(problems(w, { ...COPY, cluster: 'cellar', node: 'pve9' }).join('; '), /reads are 60 s old/);
+  assert.match(problems(w, { ...COPY, cluster: 'cellar', node: 'pve9' }).join('; '), /last poll is 60 s old/);
 });
 
 test('not started: the source is in a cluster that was not polled', () => {
   const from = { ...ORIGINAL, cluster: 'attic' };
-  assert.match(problems(ready(), COPY, from).join('; '), /cluster attic, where .* has not been looked at/);
+  assert.match(problems(ready(), COPY, from).join('; '), /cluster attic, which contains .* was not polled/);
 });
 
 test('not started: the original’s node has recovered since the decision, and has newer data', () => {
   assert.deepEqual(problems(ready(), COPY, ORIGINAL, { fromSilent: true }), [
-    'pve1 is back, with data of CT 101 on pve1 that is newer than the backup',
+    'pve1 is back online, and CT 101 on pve1 has newer data than the backup',
   ]);
   assert.deepEqual(problems(deadReady(), COPY, ORIGINAL, { fromSilent: true }), []);
 });
 
 test('a copy may be restarted in place even if something responds at its address', () => {
   const w = world().stops('pve1', 101).answers('dns', 'refused');
-  assert.match(problems(w, ORIGINAL, null).join(), /something answers/);
+  assert.match(problems(w, ORIGINAL, null).join(), /the guest's address is in use/);
   assert.deepEqual(problems(w, ORIGINAL, null, { ranHere: true }), []);
 });
 
@@ -152,7 +148,7 @@ test('an HA entry that is ignored starts nothing', () => {
 
 test('an abandoned copy that could not be deleted does not block another', () => {
   const w = ready().copy({ epoch: 2, node: 'pve3', phase: 'restored' }, 'stopped', false);
-  assert.match(problems(w).join(), /there is a later copy: CT 2000101 on pve3/);
+  assert.match(problems(w).join(), /CT 2000101 on pve3 is a newer copy/);
   const attempt = at('pve3/2000101@2', { phase: 'restored', operation: lineOf().operation });
   assert.deepEqual(problems(w.record('dns', { attempt })), []);
   // The copy's node fails. The copy has had onboot=0 since its restore, so it needs no autostart block.
@@ -162,7 +158,7 @@ test('an abandoned copy that could not be deleted does not block another', () =>
 
 test('before a running copy is stopped, its start is checked as if it were already stopped', () => {
   const w = world();
-  assert.match(problems(w, ORIGINAL, null).join('; '), /CT 101 is running; something answers at its address/);
+  assert.match(problems(w, ORIGINAL, null).join('; '), /CT 101 is running; the guest's address is in use/);
   const observation = asIfStopped(w.observation, w.container(), ORIGINAL);
   const { inventory, now, state } = w;
   const stopped = {
@@ -180,32 +176,32 @@ test('before a running copy is stopped, its start is checked as if it were alrea
 const dead: readonly (readonly [string, RegExp, (w: World) => unknown])[] = [
   [
     'the proof is only unreachable',
-    /\(P1\).* failover\.proof: stopped demands one/,
+    /\(proof: unreachable\).* failover\.proof: stopped requires stronger proof/,
     (w) => (w.view.fences = []),
   ],
   [
     'the fence was read long ago',
-    /\(P1\)/,
+    /\(proof: unreachable\)/,
     (w) => (w.view.fences = w.view.fences.map((f) => ({ ...f, at: 0 }))),
   ],
-  ['the autostart block is missing', /the guard .* is not in place/, (w) => (w.view.ha = [])],
+  ['the autostart block is missing', /the autostart block .* is not in place/, (w) => (w.view.ha = [])],
   [
     'the autostart block’s HA entry was set to started',
-    /there is an HA entry/,
+    /the HA entry ct:101 \(started\) was not created by ProxWarden/,
     (w) => (w.view.ha = w.view.ha.map((e) => ({ ...e, state: 'started' }))),
   ],
   [
     'no autostart block is possible',
-    /may not write HA entries/,
+    /lacks the privilege to create HA entries/,
     (w) => {
       w.view.ha = [];
       w.view.mayGuard = false;
     },
   ],
-  ['one of its addresses responds', /something answers/, (w) => w.answers('dns', 'refused')],
+  ['one of its addresses responds', /the guest's address is in use/, (w) => w.answers('dns', 'refused')],
   [
     'fenced is needed',
-    /\(P1\).* failover\.proof: fenced demands one/,
+    /\(proof: unreachable\).* failover\.proof: fenced requires stronger proof/,
     (w) => {
       w.entry('dns', { failover: { proof: 'fenced' } });
       w.view.fences = [];
@@ -236,7 +232,10 @@ test('an original that is no longer listed is still checked, using the journal',
   });
   assert.match(problems(gone).join('; '), /CT 101 on pve1 is not proven to be off .*was not read/);
   gone.node('pve3').netstat?.push(101);
-  assert.match(problems(gone).join('; '), /netstat of pve3 shows CT 101/);
+  assert.match(
+    problems(gone).join('; '),
+    /CT 101 is running on pve3 without a config \(an orphan, seen in netstat\)/,
+  );
 });
 
 test('a start in place needs a proof only for superseded copies', () => {
@@ -252,5 +251,5 @@ test('a start in place needs a proof only for superseded copies', () => {
 
 test('the original is never started beside its copy', () => {
   const w = world().copy().stops('pve2', 1_000_101).stops('pve1', 101).answers('dns', 'silent');
-  assert.match(problems(w, ORIGINAL, null).join(), /there is a later copy: CT 1000101 on pve2/);
+  assert.match(problems(w, ORIGINAL, null).join(), /CT 1000101 on pve2 is a newer copy/);
 });

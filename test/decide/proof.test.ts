@@ -51,13 +51,13 @@ const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
   [
     'its node reports it stopped, with no interface, onboot=0 and no HA entry',
     2,
-    /pve1 itself says/,
+    /pve1 reports that CT 101 is stopped/,
     stopped(),
   ],
   [
     'its config was moved away, and it has no interface',
     2,
-    /moved away from pve1 \(pve2\/101@1 has its vmid now\), and netstat there shows no interface/,
+    /moved away from pve1 \(pve2\/101@1 now has its vmid\), and the netstat of pve1 shows no interface/,
     world().but((w) => {
       w.view.guests = [];
       w.view.details = [];
@@ -65,18 +65,23 @@ const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
       w.copy({ vmid: 101, phase: 'restored' }, 'stopped');
     }),
   ],
-  ['it runs', 0, /CT 101 is running there/, world()],
+  ['it runs', 0, /CT 101 is running/, world()],
   [
     'its state was not read',
     0,
-    /not read from its node; the cluster's list calls it stopped/,
+    /not read from its node; the cluster lists it as stopped/,
     stopped().but((w) => void (w.view.details = [])),
   ],
-  ['its state is not known', 0, /of unknown state/, stopped().changeDetail('pve1', 101, { status: null })],
+  [
+    'its state is not known',
+    0,
+    /state of CT 101 is unknown/,
+    stopped().changeDetail('pve1', 101, { status: null }),
+  ],
   [
     'it is being started',
     0,
-    /a vzstart of CT 101 is under way/,
+    /a vzstart task of CT 101 is in progress/,
     stopped().changeDetail('pve1', 101, { starting: 'vzstart' }),
   ],
   ['it has onboot=1', 0, /has onboot=1/, stopped().changeDetail('pve1', 101, { onboot: true })],
@@ -89,20 +94,25 @@ const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
   [
     'netstat was not read',
     0,
-    /netstat could not/,
+    /netstat of the node could not/,
     stopped().but((w) => void (w.node('pve1').netstat = null)),
   ],
-  ['HA wants it started', 0, /wants ct:101 started/, stopped().but((w) => w.view.ha.push(haStarted))],
+  [
+    'HA wants it started',
+    0,
+    /requested HA state of ct:101 is started/,
+    stopped().but((w) => w.view.ha.push(haStarted)),
+  ],
   [
     'the HA state was not read',
     0,
-    /not known/,
+    /requested HA state is unknown/,
     stopped().but((w) => void (w.view.haProblem = 'HA entries: 403')),
   ],
   [
     'HA has it disabled',
     2,
-    /itself says/,
+    /pve1 reports that CT 101 is stopped/,
     stopped().but((w) => w.view.ha.push({ ...haStarted, state: 'disabled' })),
   ],
   [
@@ -120,95 +130,115 @@ const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
   [
     'the whole view is too old',
     0,
-    /reads are 11 s old/,
+    /last poll is 11 s old/,
     stopped().but((w) => void (w.now += MAX_READ_AGE_MS + 1000)),
   ],
-  ['the whole view is in the future', 0, /reads are -60 s old/, stopped().but((w) => void (w.now -= 60_000))],
-  ['a read of exactly ten seconds', 2, /itself says/, stopped().but((w) => void (w.now += MAX_READ_AGE_MS))],
+  [
+    'the whole view is in the future',
+    0,
+    /last poll is -60 s old/,
+    stopped().but((w) => void (w.now -= 60_000)),
+  ],
+  [
+    'a read of exactly ten seconds',
+    2,
+    /pve1 reports that CT 101 is stopped/,
+    stopped().but((w) => void (w.now += MAX_READ_AGE_MS)),
+  ],
   [
     'its cluster was not observed',
     0,
-    /has not been observed/,
+    /was not polled/,
     stopped().but((w) => void (w.observation.clusters = {})),
   ],
   // With any sign of life only "stopped" counts, and a fence that reports off controls something else.
   [
     'corosync lists the node, but its API does not respond',
     0,
-    /is alive/,
+    /is online/,
     fenced().but((w) => void (w.node('pve1').online = true)),
   ],
   // Views that disagree prove nothing, whatever else is known.
   [
     'the node’s API responds, but corosync has lost it',
     0,
-    /disagree: the others say that pve1 is offline, and its own API answers/,
+    /cluster home reports pve1 as offline although its API responds/,
     fenced().but((w) => void (w.node('pve1').apiAnswers = true)),
   ],
   [
     'the node’s endpoint responds, without quorum',
     0,
-    /disagree: the others say that pve1 is offline, and its own API answers/,
+    /cluster home reports pve1 as offline although its API responds/,
     fenced().but((w) => void Object.assign(w.view.endpoints[0] ?? {}, { ok: true })),
   ],
   [
     'the node’s API reports the guest stopped, but corosync has lost the node',
     0,
-    /disagree/,
+    /cluster home reports pve1 as offline although its API responds/,
     stopped().but((w) => void (w.node('pve1').online = false)),
   ],
   [
     'two quorate views differ, and the node has failed',
     0,
-    /disagree: .*pve2.* sees pve2, pve3, .*pve3.* sees pve3/,
+    /disagree \(.*pve2.* sees pve2, pve3; .*pve3.* sees pve3/,
     split(fenced()),
   ],
   ['two quorate views differ, and the node is online', 0, /disagree/, split(stopped())],
   [
     'a view without quorum differs, as expected',
     2,
-    /itself says/,
+    /pve1 reports that CT 101 is stopped/,
     split(stopped()).but((w) => void Object.assign(w.view.endpoints[2] ?? {}, { quorate: false })),
   ],
   [
     'a view that could not be read differs',
     2,
-    /itself says/,
+    /pve1 reports that CT 101 is stopped/,
     split(stopped()).but((w) => void Object.assign(w.view.endpoints[2] ?? {}, { ok: false })),
   ],
   // Unreachable: offline in a quorate view of two other nodes, and not responding.
   [
     'its addresses could not be checked',
     0,
-    /could be asked: name not found: dns\.home/,
+    /could be checked \(name not found: dns\.home/,
     dead().answers('dns', 'unasked'),
   ],
   [
     'one of its addresses was checked and does not respond',
     1,
-    /offline, as 2 other nodes with quorum say/,
+    /2 other nodes with quorum report pve1 as offline/,
     dead().but((w) => (w.observation.probes['dns'] ??= []).push(probeOf('unasked'))),
   ],
-  ['a fence needs no check of the addresses', 3, /says off/, fenced().answers('dns', 'unasked')],
-  ['the node is offline and does not respond', 1, /offline, as 2 other nodes with quorum say/, dead()],
-  ['something responds at its address', 0, /something answers/, dead().answers('dns', 'refused')],
-  ['another guest on the node responds', 0, /web on it answers/, neighbour()],
+  [
+    'a fence needs no check of the addresses',
+    3,
+    /fence reports power off/,
+    fenced().answers('dns', 'unasked'),
+  ],
+  ['the node is offline and does not respond', 1, /2 other nodes with quorum report pve1 as offline/, dead()],
+  [
+    'something responds at its address',
+    0,
+    /appears to be down, but tcp 10\.0\.0\.53:53 responds/,
+    dead().answers('dns', 'refused'),
+  ],
+  ['another guest on the node responds', 0, /its guest web responds/, neighbour()],
   [
     'another guest on the node responds, and the fence reports off',
     0,
-    /web on it answers/,
+    /its guest web responds/,
     neighbour().reads('pve1', 'off'),
   ],
   [
     'another guest on the node responds, and an operator has confirmed it off',
     3,
-    /manual says off/,
+    /manual fence reports power off/,
     neighbour().reads('pve1', 'off', 'manual'),
   ],
   [
     'another guest responds, of which an interrupted restore left a partial copy on the node',
     3,
-    /http says off/,
+    /http fence reports power off/,
     neighbour()
       .reads('pve1', 'off')
       .but((w) => w.view.guests.forEach((guest) => guest.vmid === 102 && (guest.lock = 'create'))),
@@ -216,114 +246,134 @@ const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
   [
     'the response for another guest comes from its later copy',
     1,
-    /its guests are silent/,
+    /its guests and 10\.0\.0\.11 do not respond/,
     neighbour().copy({ container: 'web', vmid: 1_000_102, supersedes: 'pve1/102@0' }),
   ],
   // The node's own address.
-  ['the node responds to a ping', 0, /10\.0\.0\.11 answers a ping/, pinged(dead())],
-  ['the node responds to a ping, and the fence reports off', 0, /answers a ping/, pinged(fenced())],
+  ['the node responds to a ping', 0, /10\.0\.0\.11 responds to ping/, pinged(dead())],
+  ['the node responds to a ping, and the fence reports off', 0, /responds to ping/, pinged(fenced())],
   [
     'the node responds to a ping, and an operator has confirmed it off',
     0,
-    /answers a ping/,
+    /responds to ping/,
     pinged(dead().reads('pve1', 'off', 'manual', NOW - HOUR)),
   ],
   [
     'the node does not respond to a ping either',
     1,
-    /its API and its guests are silent, and so is 10\.0\.0\.11/,
+    /its API, its guests and 10\.0\.0\.11 do not respond/,
     dead(),
   ],
   [
     'the node was not pinged',
     1,
-    /its guests are silent$/,
+    /its guests do not respond$/,
     dead().but((w) => void (w.node('pve1').pingAnswers = null)),
   ],
   // How long the node has not responded, and whether this host can know that.
-  ['the node was seen a moment ago', 0, /silent for 59 s only/, silent(MIN_OFFLINE_MS - 1000)],
+  ['the node was seen a moment ago', 0, /offline for only 59 s/, silent(MIN_OFFLINE_MS - 1000)],
   [
     'the node has not responded for long enough',
     1,
-    /offline, as 2 other nodes with quorum say/,
+    /2 other nodes with quorum report pve1 as offline/,
     silent(MIN_OFFLINE_MS),
   ],
   [
     'there was no earlier poll',
     0,
-    /for how long has not been watched/,
+    /offline for an unknown time/,
     dead().but((w) => void (w.state.silent = {})),
   ],
-  ['the last poll was too long ago', 0, /has not been watched/, silent(HOUR, NOW - HOUR)],
+  ['the last poll was too long ago', 0, /offline for an unknown time/, silent(HOUR, NOW - HOUR)],
   [
     'the last poll is in the future, because the clock was set back',
     0,
-    /has not been watched/,
+    /offline for an unknown time/,
     silent(HOUR, NOW + HOUR),
   ],
-  ['a fence needs no earlier polls', 3, /says off/, fenced().but((w) => void (w.state.silent = {}))],
+  [
+    'a fence needs no earlier polls',
+    3,
+    /fence reports power off/,
+    fenced().but((w) => void (w.state.silent = {})),
+  ],
   [
     'fewer than half of the canaries respond',
     0,
-    /only 0 of 2 canaries answer/,
+    /only 0 of 2 canaries respond/,
     dead().but((w) => w.observation.canaries.splice(0, 2, probeOf('silent'), probeOf('silent'))),
   ],
   [
     'a fence needs no canaries',
     3,
-    /says off/,
+    /fence reports power off/,
     fenced().but((w) => w.observation.canaries.splice(0, 2, probeOf('silent'), probeOf('silent'))),
   ],
   ['only one other vote', 0, /only 1 other vote/, dead().dies('pve3')],
   [
     'the view is not quorate',
     0,
-    /no node with quorum answers/,
+    /no node with quorum responds/,
     dead().but((w) => void (w.view.quorate = false)),
   ],
   [
     'the node’s API was not queried',
     0,
-    /has not been asked/,
+    /API of pve1 was not checked/,
     dead().but((w) => void (w.node('pve1').apiAnswers = null)),
   ],
   [
     'the node is not listed in the cluster',
     0,
-    /not in the cluster's list/,
+    /not in the cluster's node list/,
     dead().but((w) => w.view.nodes.shift()),
   ],
-  ['stand-alone', 0, /proves nothing/, dead().but((w) => void (w.view.standalone = true))],
+  [
+    'stand-alone',
+    0,
+    /stand-alone node pve1 does not respond, but may still be running/,
+    dead().but((w) => void (w.view.standalone = true)),
+  ],
   [
     'no node of its cluster responds',
     0,
-    /nothing of cluster home can be seen/,
+    /cluster home is unreachable/,
     dead().but((w) => Object.assign(w.view, { via: null, quorate: false, remembered: NOW })),
   ],
   // Fenced: a fence device has reported power off.
-  ['a fence reports off', 3, /http says off/, fenced()],
+  ['a fence reports off', 3, /http fence reports power off/, fenced()],
   [
     'the fence of a stand-alone node reports off',
     3,
-    /says off/,
+    /fence reports power off/,
     fenced().but((w) => void (w.view.standalone = true)),
   ],
-  ['a fence reports off, but something responds', 0, /something answers/, fenced().answers('dns', 'ok')],
-  ['the fence reports on', 1, /offline, .*; http says that it has power/, dead().reads('pve1', 'on')],
+  [
+    'a fence reports off, but something responds',
+    0,
+    /appears to be down, but tcp 10\.0\.0\.53:53 responds/,
+    fenced().answers('dns', 'ok'),
+  ],
+  ['the fence reports on', 1, /offline, .*; its http fence reports power on/, dead().reads('pve1', 'on')],
   ['the fence reports an unknown state', 1, /offline/, dead().reads('pve1', 'unknown')],
   [
     'two fences that contradict each other',
     0,
-    /contradict each other: http says off .*, redfish says on/,
+    /contradict each other; http reports power off .*, redfish reports power on/,
     fenced().reads('pve1', 'on', 'redfish'),
   ],
   [
     'two fences contradict each other, but an operator has confirmed the node off',
     3,
-    /manual says off/,
+    /manual fence reports power off/,
     fenced().reads('pve1', 'on', 'redfish').reads('pve1', 'off', 'manual'),
   ],
-  ['the second fence does not respond', 3, /http says off/, fenced().reads('pve1', 'unknown', 'redfish')],
+  [
+    'the second fence does not respond',
+    3,
+    /http fence reports power off/,
+    fenced().reads('pve1', 'unknown', 'redfish'),
+  ],
   ['another node’s fence reports off', 1, /offline/, dead().reads('pve2', 'off')],
   [
     'the fence was read too long ago',
@@ -335,7 +385,7 @@ const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
   [
     'an operator’s confirmation is an hour old',
     3,
-    /manual says off/,
+    /manual fence reports power off/,
     dead().reads('pve1', 'off', 'manual', NOW - HOUR),
   ],
   [
@@ -344,10 +394,20 @@ const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
     /only 1 other vote/,
     new World(['pve1', 'pve2']).has().dies('pve1'),
   ],
-  ['its plug reads off, and its witness reaches it', 0, /the other node reaches it/, witnessed('online')],
+  ['its plug reads off, and its witness reaches it', 0, /the other node can reach it/, witnessed('online')],
   ['its plug reads off, and its witness is unclear', 0, /does not confirm/, witnessed('unclear')],
-  ['its plug reads off, and its witness cannot reach it', 3, /says off/, witnessed('unreachable')],
-  ['two votes, fenced', 3, /says off/, new World(['pve1', 'pve2']).has().dies('pve1').reads('pve1', 'off')],
+  [
+    'its plug reads off, and its witness cannot reach it',
+    3,
+    /fence reports power off/,
+    witnessed('unreachable'),
+  ],
+  [
+    'two votes, fenced',
+    3,
+    /fence reports power off/,
+    new World(['pve1', 'pve2']).has().dies('pve1').reads('pve1', 'off'),
+  ],
 ];
 for (const [what, level, rests, w] of rows)
   test(`proof level ${level}: ${what}`, () => {
@@ -370,7 +430,7 @@ test('an unresponsive stand-alone node is not online, whatever corosync would re
     x.view.standalone = true;
     x.node('pve1').online = true;
   });
-  assert.deepEqual(proof(w).rests, ['stand-alone node pve1 is silent, which proves nothing']);
+  assert.deepEqual(proof(w).rests, ['stand-alone node pve1 does not respond, but may still be running']);
 });
 
 test('a responding address only counts against a node that is reported offline', () => {
@@ -413,15 +473,15 @@ test('--explain shows each copy’s proof, and how to raise even a sufficient on
   assert.deepEqual(
     copies.map(({ copy, proof: { level }, enough, wanted }) => [copy, level, enough, wanted]),
     [
-      ['pve2/1000101@1', 0, false, true],
-      ['pve1/101@0', 1, true, false],
+      ['CT 1000101 on pve2', 0, false, true],
+      ['CT 101 on pve1', 1, true, false],
     ],
   );
   const lines = explainCopies(copies);
-  assert.match(lines[1] ?? '', /this is the current copy, and it runs/);
+  assert.match(lines[1] ?? '', /current copy, running/);
   assert.match(
     lines[3] ?? '',
-    /enough to start .*offline-accepted\); to raise it: look whether the network cable of pve1 is in; if it is, make sure that pve1 is off/,
+    /^ +sufficient to start .*offline-accepted\); for stronger proof: check the network cable of pve1; if it is connected, make sure that pve1 is powered off/,
   );
 });
 
@@ -434,6 +494,6 @@ test('the proof for a VM that is being backed up does not claim that it has no i
   });
   const { level, rests } = proof(w);
   assert.equal(level, 2);
-  assert.match(rests.join(), /was stopped before its backup began, which still runs/);
+  assert.match(rests.join(), /was stopped before the running backup started/);
   assert.doesNotMatch(rests.join(), /no interface/);
 });

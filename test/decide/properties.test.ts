@@ -90,7 +90,7 @@ const losses: Readonly<Record<string, (w: World) => World>> = {
     for (const name of Object.keys(w.guests)) if (name !== 'dns') w.answers(name, 'silent');
     return w;
   },
-  'no node with quorum answers': (w) =>
+  'no node with quorum responds': (w) =>
     w.but(() => {
       w.view.via = null;
       w.view.quorate = false;
@@ -183,7 +183,7 @@ test('every failover has a proof for each copy, or fences or stops it first', ()
 test('an inconclusive verdict never changes a count', () => {
   fc.assert(
     fc.property(facts, fc.integer({ min: 0, max: 10 * MINUTE }), (f, later) => {
-      const w = losses['no node with quorum answers']?.(build({ ...f, service: 'silent' }));
+      const w = losses['no node with quorum responds']?.(build({ ...f, service: 'silent' }));
       assert.ok(w !== undefined);
       const { verdict } = w.decides();
       assert.equal(verdict.kind, 'inconclusive');

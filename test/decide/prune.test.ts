@@ -194,32 +194,32 @@ const spared: readonly (readonly [string, RegExp, BackupView, Partial<PruneRules
     ours(90),
     { inUse: new Set(['backups:backup/ct101-90min']) },
   ],
-  ['not finished', /not finished: x/, ours(90, { unfinished: 'x' })],
+  ['not finished', /incomplete \(x\)/, ours(90, { unfinished: 'x' })],
   ['dated in the future', /in the future/, ours(-90)],
-  ['of a retired copy', /retired copy \(epoch 0\)/, ours(90), { current: copy }],
-  ['of another guest', /of another guest/, ours(90, { archived: archivedOf({ macs: ['AA'] }) })],
-  ['of the other guest type', /of a virtual machine with that vmid/, ours(90, { type: 'qemu' })],
+  ['of a retired copy', /retired copy \(generation 0\)/, ours(90), { current: copy }],
+  ['of another guest', /belongs to another guest/, ours(90, { archived: archivedOf({ macs: ['AA'] }) })],
+  ['of the other guest type', /belongs to a VM with the same vmid/, ours(90, { type: 'qemu' })],
   [
     'of an unknown guest, because it cannot be read',
     /cannot be read/,
     ours(90, { archived: null, problem: 'it cannot be read' }),
   ],
   ['of an unknown guest, because no MAC address is known', /no MAC address is known/, ours(90), { macs: [] }],
-  ['failed its verification', /its verification failed/, ours(90, { verification: 'failed' })],
-  ['not created by ProxWarden', /not made by ProxWarden/, backupOf({ minutes: 90, notes: 'nightly' })],
+  ['failed its verification', /verification failed/, ours(90, { verification: 'failed' })],
+  ['not created by ProxWarden', /not created by ProxWarden/, backupOf({ minutes: 90, notes: 'nightly' })],
   [
     'with our notes for another guest',
-    /not made by ProxWarden/,
+    /not created by ProxWarden/,
     ours(90, { notes: OURS.replace('dns', 'web') }),
   ],
   [
     'with our notes for another copy',
-    /not made by ProxWarden/,
+    /not created by ProxWarden/,
     ours(90, { notes: OURS.replace('epoch 0', 'epoch 3') }),
   ],
   [
     'of a manual restore of our copy',
-    /it is of dns, epoch 1 \(CT 1000101\)/,
+    /belongs to dns, generation 1 \(CT 1000101\)/,
     ours(90, { archived: archivedOf({ lineage: lineOf() }) }),
   ],
 ];
@@ -247,7 +247,7 @@ test('keeps the backup that a failover would use, even against the policy', () =
   const entries = prunePlan([ours(10), ours(20, { verification: 'ok' }), ours(30)], rules({ guest }));
   assert.deepEqual(
     entries.map((e) => e.why),
-    ['kept: last', 'the newest usable one: a failover would use it', 'the policy does not keep it'],
+    ['kept: last', 'the newest usable backup, needed for a failover', 'outside the retention policy'],
   );
 });
 

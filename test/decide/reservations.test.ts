@@ -86,7 +86,7 @@ test('resources that another process has reserved are not assigned again', () =>
   w.pendingCopies.push(coming({ restoring: false, takes }));
   const { kind, why } = w.decides();
   assert.equal(kind, 'blocked');
-  assert.match(why, /pve2: it has 0 B of memory free \(beside 15 GiB promised to others\)/);
+  assert.match(why, /pve2: the node has 0 B of free memory \(after 15 GiB reserved for other guests\)/);
 });
 
 test('at the restore limit a failover waits, and still reserves its resources', () => {
@@ -107,10 +107,10 @@ test('at the restore limit a failover waits, and still reserves its resources', 
   assert.equal(kind, 'wait');
   assert.equal(
     why,
-    'turn: web is being restored on pve2 and db is next, the limit is 1 (limits.restoresPerNode)',
+    'turn: web is being restored on pve2 and db is next, and the limit is 1 (limits.restoresPerNode)',
   );
-  assert.equal(gates.at(-1)?.flip, 'the next run goes on');
-  assert.match(w.decides('late').why, /pve2: it has 512 MiB of memory free \(beside 5 GiB promised/);
+  assert.equal(gates.at(-1)?.flip, 'wait for the next run');
+  assert.match(w.decides('late').why, /pve2: the node has 512 MiB of free memory \(after 5 GiB reserved/);
   assert.equal(w.decides('dns', { mode: 'by-hand' }).kind, 'failover', 'a manual failover does not wait');
 });
 
@@ -123,14 +123,14 @@ const turns: readonly (readonly [string, readonly PendingCopy[], RegExp | null])
     [coming({ target: { ...PVE2, cluster: 'office' } })],
     null,
   ],
-  ['one on this node', [coming()], /web is being restored on pve2, the limit is 1/],
+  ['one on this node', [coming()], /web is being restored on pve2, and the limit is 1/],
   ['one whose restore is over', [coming({ restoring: false })], null],
   [
     'two from the storage',
     ['pve3', 'pve4'].map((node) => coming({ container: node, target: { ...PVE2, node } })),
-    /pve3, pve4 are being restored from nas, the limit is 2 \(limits.restoresPerStorage\)/,
+    /pve3, pve4 are being restored from nas, and the limit is 2 \(limits.restoresPerStorage\)/,
   ],
-  ['one that waits for its turn', [coming({ turn: false })], /web is next on pve2, the limit is 1/],
+  ['one that waits for its turn', [coming({ turn: false })], /web is next on pve2, and the limit is 1/],
   [
     'one that waits for a place on another storage',
     [
@@ -159,10 +159,13 @@ test('one more failover per restore slot may be prepared in advance', () => {
     whyPreparationWaits(limits, others, PVE2, 'home/nas');
   assert.equal(why(coming()), null);
   assert.equal(why(next), null);
-  assert.match(why(coming(), next) ?? '', /^web is being restored on pve2 and db is next, the limit is 1 /);
-  assert.match(why(next, coming({ turn: false })) ?? '', /^db, web are next on pve2, the limit is 1 /);
+  assert.match(
+    why(coming(), next) ?? '',
+    /^web is being restored on pve2 and db is next, and the limit is 1 /,
+  );
+  assert.match(why(next, coming({ turn: false })) ?? '', /^db, web are next on pve2, and the limit is 1 /);
   const elsewhere = ['pve3', 'pve4', 'pve5', 'pve6'].map((node) => coming({ target: { ...PVE2, node } }));
-  assert.match(why(...elsewhere) ?? '', /are being restored from nas, the limit is 2 /);
+  assert.match(why(...elsewhere) ?? '', /are being restored from nas, and the limit is 2 /);
   assert.ok(preparesAhead({ sourceAlive: false, retire: 'ha-guard' }));
   assert.ok(!preparesAhead({ sourceAlive: true, retire: 'onboot-off' }), 'it serves until it is stopped');
   assert.ok(!preparesAhead({ sourceAlive: false, retire: 'config-moved' }));

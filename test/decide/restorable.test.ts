@@ -103,31 +103,31 @@ const NOTHING: readonly (readonly [string, Row])[] = [
 for (const [name, row] of NOTHING) test(`no issue: ${name}`, () => assert.deepEqual(issuesOf(row), []));
 
 const ISSUES: readonly (readonly [string, Row, RegExp])[] = [
-  ['a template', { archived: { template: true } }, /^blocks: it is a template/],
+  ['a template', { archived: { template: true } }, /^blocks: the guest is a template/],
   [
     'a privileged container without Sys.Modify',
     { archived: { privileged: true } },
-    /^blocks: it is a privileged container.*Sys\.Modify on \/ — give the token's role Sys\.Modify on \/ .*restoreVia: shell/,
+    /^blocks: the container is privileged.*Sys\.Modify on \/ to restore it — grant the token's role Sys\.Modify on \/ .*restoreVia: shell/,
   ],
   [
     'a bind mount with a token',
     { mounts: [BIND] },
-    /^blocks: mp0 \(\/data\) is a bind mount of the node's \/srv\/data, which no backup holds and a token cannot restore — failover\.restoreVia: shell; failover\.acceptLoss: \[mp0\] accepts it$/,
+    /^blocks: mp0 \(\/data\) is a bind mount of the node's \/srv\/data, which is not backed up and which a token cannot restore — set failover\.restoreVia: shell; or set failover\.acceptLoss: \[mp0\] to accept the loss$/,
   ],
   [
     'a bind mount with a token, accepted: left out',
     { mounts: [BIND], failover: { acceptLoss: ['mp0'] } },
-    /^loses: .*the copy comes up without it$/,
+    /^loses: .*the copy starts without it$/,
   ],
   [
     'a bind mount via the shell',
     { mounts: [BIND], failover: { restoreVia: 'shell' } },
-    /^blocks: .*the copy gets what is there on its own node — where every node of its list has the same data at \/srv\/data, shared=1/,
+    /^blocks: .*the copy gets the data at that path on the target node — if every target node has the same data at \/srv\/data, set shared=1/,
   ],
   [
     'a bind mount via the shell, accepted',
     { mounts: [BIND], failover: { restoreVia: 'shell', acceptLoss: ['mp0'] } },
-    /^loses: .*the copy gets what is there on its own node$/,
+    /^loses: .*the copy gets the data at that path on the target node$/,
   ],
   [
     'a device mount',
@@ -137,12 +137,12 @@ const ISSUES: readonly (readonly [string, Row, RegExp])[] = [
   [
     'a volume that backups leave out',
     { mounts: [UNSAVED] },
-    /^blocks: mp0 \(\/data\) is left out of backups: the copy gets an empty disk there — set backup=1 on mp0/,
+    /^blocks: mp0 \(\/data\) is excluded from backups, so the copy gets an empty disk there — set backup=1 on mp0/,
   ],
   [
     'the same, accepted',
     { mounts: [UNSAVED], failover: { acceptLoss: ['mp0'] } },
-    /^loses: mp0 \(\/data\) is left out of backups: the copy gets an empty disk there$/,
+    /^loses: mp0 \(\/data\) is excluded from backups, so the copy gets an empty disk there$/,
   ],
   ['another mount point accepted', { mounts: [UNSAVED], failover: { acceptLoss: ['mp1'] } }, /^blocks: mp0/],
   [
@@ -153,7 +153,7 @@ const ISSUES: readonly (readonly [string, Row, RegExp])[] = [
   [
     'a root disk that is a directory of the node',
     { archived: { mounts: [{ ...BIND, key: 'rootfs' }] } },
-    /^blocks: its root disk is a bind mount/,
+    /^blocks: the root disk is a bind mount/,
   ],
   [
     'raw lines with a token',
@@ -165,7 +165,7 @@ const ISSUES: readonly (readonly [string, Row, RegExp])[] = [
         ],
       },
     },
-    /^loses: the raw line lxc\.idmap is dropped when a token restores — failover\.restoreVia: shell keeps them$/,
+    /^loses: the raw line lxc\.idmap is dropped in a restore with a token — set failover\.restoreVia: shell to keep raw lines$/,
   ],
   [
     'data bound by a raw line, via the shell',
@@ -183,12 +183,12 @@ const ISSUES: readonly (readonly [string, Row, RegExp])[] = [
   [
     'a hookscript via the shell',
     { archived: { hookscript: 'local:snippets/h.sh' }, failover: { restoreVia: 'shell' } },
-    /^loses: it starts only if pve2 has the hookscript local:snippets\/h\.sh/,
+    /^loses: the copy starts only if pve2 has the hookscript local:snippets\/h\.sh/,
   ],
   [
     'no such bridge',
     net({ bridge: 'vmbr9' }),
-    /^blocks: there is no bridge vmbr9 for net0 — make vmbr9 on pve2/,
+    /^blocks: there is no bridge vmbr9 for net0 — create vmbr9 on pve2/,
   ],
   ['an unlisted vnet', net({ bridge: 'lan50' }), /^blocks: there is no bridge lan50 for net0/],
   [
@@ -199,7 +199,7 @@ const ISSUES: readonly (readonly [string, Row, RegExp])[] = [
   [
     'a VLAN that the bridge does not allow',
     { ...net({ tag: 50 }), ...bridge({ vlanAware: true, vids: '2-4,60' }) },
-    /^blocks: vmbr0 does not let VLAN 50 of net0 through/,
+    /^blocks: vmbr0 does not allow VLAN 50 of net0/,
   ],
   [
     'trunks on a plain bridge',
@@ -209,17 +209,17 @@ const ISSUES: readonly (readonly [string, Row, RegExp])[] = [
   [
     'another processor',
     { archived: { arch: 'arm64' } },
-    /^blocks: its processor \(x86_64\) does not run arm64 containers/,
+    /^blocks: the node's processor \(x86_64\) cannot run arm64 containers/,
   ],
   [
     'less free memory than its limit is only tight',
     { target: { memory: { total: 2 * GIB, used: 1.5 * GIB, promised: 0, held: GIB } } },
-    /^tight: 512 MiB of memory free, and the copy may take 1 GiB/,
+    /^tight: 512 MiB of free memory, but the copy may use 1 GiB/,
   ],
   [
     'less free space than its thin disks may grow to is only tight',
     { mounts: [mountOf({ bytes: 93 * GIB })] },
-    /^tight: storage local has 100 GiB free, and its disks may grow to 101 GiB/,
+    /^tight: storage local has 100 GiB free, but the disks may grow to 101 GiB/,
   ],
   [
     'a full storage',
@@ -229,23 +229,23 @@ const ISSUES: readonly (readonly [string, Row, RegExp])[] = [
   [
     'a ZFS disk without a limit on LVM',
     { mounts: [mountOf({ bytes: 0 })], target: { storages: stores({ type: 'lvmthin' }) } },
-    /^blocks: mp0 has no size limit where it is, and local \(lvmthin\) can't make a disk without a size — `pct resize 101 mp0 20G`/,
+    /^blocks: mp0 has no size limit, and local \(lvmthin\) cannot create a disk without a size — run `pct resize 101 mp0 20G`/,
   ],
-  ['no storage', { failover: { restoreStorage: 'gone' } }, /^blocks: storage gone is not there/],
+  ['no storage', { failover: { restoreStorage: 'gone' } }, /^blocks: storage gone was not found/],
   [
     'a storage for backups only',
     { failover: { restoreStorage: 'nas' } },
-    /^blocks: storage nas does not take container disks \(no rootdir content\) — `pvesm set nas --content backup,rootdir`/,
+    /^blocks: storage nas does not accept container disks \(no rootdir content\) — run `pvesm set nas --content backup,rootdir`/,
   ],
   [
     'the storage of one mount point',
     { mounts: [mountOf()], failover: { mountStorage: { mp0: 'gone' } } },
-    /^blocks: storage gone is not there/,
+    /^blocks: storage gone was not found/,
   ],
   [
     'space for either fully allocated disk, but not for both',
     { mounts: [mountOf({ bytes: 93 * GIB })], target: { storages: stores({ type: 'lvm' }) } },
-    /^blocks: storage local has 100 GiB free, and 101 GiB are needed/,
+    /^blocks: storage local has 100 GiB free, but 101 GiB are needed/,
   ],
 ];
 for (const [name, row, wanted] of ISSUES)
@@ -267,7 +267,7 @@ test('a token names disks only with VM.Config.Disk', () => {
 
 test('raw lines that bind data are dropped, which is a loss that must be accepted', () => {
   const raw = [{ key: 'lxc.mount.entry', value: '/srv/x srv none bind' }];
-  assert.match(issuesOf({ archived: { raw } })[0] ?? '', /^blocks: .*a token does not restore/);
+  assert.match(issuesOf({ archived: { raw } })[0] ?? '', /^blocks: .*a token cannot restore/);
   const accepted = issuesOf({ archived: { raw }, failover: { acceptLoss: ['lxc.mount.entry'] } });
   assert.deepEqual(
     accepted.map((issue) => issue.split(':')[0]),

@@ -29,23 +29,23 @@ const entry = { sid: 'ct:101', state: 'disabled', group: 'ours', comment: '' };
 const obstacles: readonly (readonly [string, RegExp, World])[] = [
   [
     'the token lacks the privilege',
-    /may not write HA entries/,
+    /lacks the privilege to create HA entries/,
     dead().but((w) => void (w.view.mayGuard = false)),
   ],
   [
     'the token’s privileges are unknown',
-    /not known whether/,
+    /privilege to create HA entries could not be checked/,
     dead().but((w) => void (w.view.mayGuard = null)),
   ],
   ['HA could not be read', /HA entries: 403/, dead().but((w) => void (w.view.haProblem = 'HA entries: 403'))],
   [
     'Proxmox VE 9, and the token lacks the privilege',
-    /may not write HA entries/,
+    /lacks the privilege to create HA entries/,
     nine().but((w) => void (w.view.mayGuard = false)),
   ],
   [
     'Proxmox VE 9, with an entry that isn’t ours',
-    /entry ct:101 \(disabled\) that isn't ours/,
+    /entry ct:101 \(disabled\) was not created by ProxWarden/,
     nine().but((w) => w.view.ha.push({ ...entry, group: null })),
   ],
   [
@@ -55,24 +55,28 @@ const obstacles: readonly (readonly [string, RegExp, World])[] = [
   ],
   [
     'an upgrade is in progress',
-    /a cluster that runs Proxmox VE 8\.4\.1 and 9\.0\.3 side by side/,
+    /a cluster that mixes Proxmox VE 8\.4\.1 and 9\.0\.3/,
     upgrading('8.4.1', '8.4.1', '9.0.3'),
   ],
   [
     'the failed node was already upgraded',
-    /8\.4\.1 and 9\.0\.3 side by side/,
+    /mixes Proxmox VE 8\.4\.1 and 9\.0\.3/,
     upgrading('9.0.3', '8.4.1', '8.4.1'),
   ],
   [
     'a future Proxmox VE version',
-    /has not been measured on Proxmox VE 10\.0\.1/,
+    /has not been tested on Proxmox VE 10\.0\.1/,
     dead().but((w) => void (w.view.version = '10.0.1')),
   ],
-  ['an unknown version', /an unknown Proxmox VE/, dead().but((w) => void (w.view.version = null))],
-  ['a stand-alone node', /no HA manager elsewhere/, dead().but((w) => void (w.view.standalone = true))],
+  ['an unknown version', /an unknown version of Proxmox VE/, dead().but((w) => void (w.view.version = null))],
+  [
+    'a stand-alone node',
+    /a stand-alone node has no HA manager/,
+    dead().but((w) => void (w.view.standalone = true)),
+  ],
   [
     'an entry that isn’t ours',
-    /entry ct:101 \(disabled\) that isn't ours/,
+    /entry ct:101 \(disabled\) was not created by ProxWarden/,
     dead().but((w) => w.view.ha.push(entry)),
   ],
 ];
@@ -101,31 +105,31 @@ function check(w: World, expected: Expected, evidence: RegExp, alive = false, wh
 }
 
 test('an original on a failed node gets an autostart block where possible', () =>
-  check(dead(), GUARD, /CT 101 on pve1 will be kept from/));
+  check(dead(), GUARD, /CT 101 on pve1 will get an autostart block/));
 test('accepting the risk does not replace a possible autostart block', () =>
   check(
     dead().entry('dns', { failover: { returnRisk: 'accepted' } }),
     { ...GUARD, settled: true },
-    /will be kept from/,
+    /will get an autostart block/,
   ));
 test('every 9.x uses an HA rule for the autostart block, and completes a partial one', () => {
   for (const version of ['9.0.3', '9.1.10', '9.2.1'])
     check(
       dead().but((w) => void (w.view.version = version)),
       GUARD,
-      /CT 101 on pve1 will be kept from/,
+      /CT 101 on pve1 will get an autostart block/,
     );
   for (const state of ['ignored', 'disabled'])
     check(
       nine().but((w) => w.view.ha.push({ ...entry, state, group: null, comment: 'ProxWarden guard, op-1' })),
       GUARD,
-      /CT 101 on pve1 will be kept from/,
+      /CT 101 on pve1 will get an autostart block/,
     );
 });
 test('an autostart block by HA group counts as absent once one node runs 9.x', () => {
   const w = upgrading('8.4.1', '8.4.1', '9.0.3').guard('pve1', 101);
   assert.equal(isGuardInPlace(w.view, 'pve1', 101), false);
-  check(w, REFUSED, /side by side/);
+  check(w, REFUSED, /a cluster that mixes Proxmox VE/);
 });
 test('with autostart: proxwarden, onboot=0 read just before the node failed is enough', () => {
   const KNOWN: Expected = { retire: 'onboot-known-off', ok: true, settled: true };
@@ -139,7 +143,7 @@ test('with autostart: proxwarden, onboot=0 read just before the node failed is e
   check(
     off('proxwarden', NOW - 9 * MINUTE, NOW - 9 * MINUTE),
     KNOWN,
-    /had onboot=0 when its node last answered/,
+    /had onboot=0 when its node last responded/,
   );
   check(off('proxwarden', NOW - 9 * MINUTE, NOW - 6 * MINUTE), KNOWN, /had onboot=0/);
   for (const [what, w] of [
@@ -154,20 +158,20 @@ test('with autostart: proxwarden, onboot=0 read just before the node failed is e
       }),
     ],
   ] as const)
-    check(w, REFUSED, /may not write HA entries/, false, what);
+    check(w, REFUSED, /lacks the privilege to create HA entries/, false, what);
 });
 test('sets the autostart block where possible, even if a known onboot=0 is enough', () => {
   const w = dead().entry('dns', { failover: { autostart: 'proxwarden' } });
   w.record('dns', { onbootOff: { 'home/pve1/101': NOW } });
   w.state.lastSeenOnline['home/pve1'] = NOW;
-  check(w, { retire: 'ha-guard', ok: true, settled: true }, /will be kept from/);
+  check(w, { retire: 'ha-guard', ok: true, settled: true }, /will get an autostart block/);
 });
 /** The token cannot set an autostart block, but root can write on the other nodes, and pve1 has a fence. */
 const byRoot = (): World =>
   dead().but((w) => void Object.assign(w.view, { mayGuard: false, offByShell: ['pve1'] }));
 
 test('needs no HA privilege if a root shell can turn onboot off', () => {
-  check(byRoot(), GUARD, /CT 101 on pve1 will be kept from/);
+  check(byRoot(), GUARD, /CT 101 on pve1 will get an autostart block/);
   check(
     byRoot().but((w) => void (w.view.onbootOff = [{ node: 'pve1', vmid: 101 }])),
     { ...GUARD, settled: true },
@@ -175,15 +179,19 @@ test('needs no HA privilege if a root shell can turn onboot off', () => {
   );
 });
 const NOT_BY_ROOT: readonly (readonly [string, RegExp, (w: World) => unknown])[] = [
-  ['its node has no fence', /may not write HA entries/, (w) => (w.view.offByShell = ['pve2'])],
+  [
+    'its node has no fence',
+    /lacks the privilege to create HA entries/,
+    (w) => (w.view.offByShell = ['pve2']),
+  ],
   [
     'its node may still be running',
-    /may not write HA entries/,
+    /lacks the privilege to create HA entries/,
     (w) => w.entry('dns', { failover: { proof: 'offline-accepted' } }),
   ],
-  ['there is an HA entry that isn’t ours', /that isn't ours/, (w) => w.view.ha.push(entry)],
+  ['there is an HA entry that isn’t ours', /was not created by ProxWarden/, (w) => w.view.ha.push(entry)],
   ['the HA entries are not known', /HA entries: 403/, (w) => (w.view.haProblem = 'HA entries: 403')],
-  ['a stand-alone node', /no HA manager elsewhere/, (w) => (w.view.standalone = true)],
+  ['a stand-alone node', /a stand-alone node has no HA manager/, (w) => (w.view.standalone = true)],
 ];
 for (const [what, why, change] of NOT_BY_ROOT)
   test(`a root shell cannot keep the original stopped: ${what}`, () => {

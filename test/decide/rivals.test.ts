@@ -49,7 +49,7 @@ test('a standby does not wait for a host that is still restoring, which will see
   const input = taken(100, null, 'create');
   assert.equal(rivalWaitMs(input), 0);
   assert.deepEqual(startProblems(input), []);
-  assert.match(startProblems({ ...input, takenAt: undefined }).join(), /is being made on pve2 right now/);
+  assert.match(startProblems({ ...input, takenAt: undefined }).join(), /is being created on pve2/);
 });
 
 test('a standby waits ten seconds, until another host’s earlier proof has expired', () => {
@@ -61,8 +61,5 @@ test('a standby waits ten seconds, until another host’s earlier proof has expi
 
 test('another copy wins if its start was requested by then', () => {
   assert.equal(rivalWaitMs(taken(2_000, { phase: 'live' })), 10_000);
-  assert.match(
-    startProblems(taken(13_000, { phase: 'live' })).join(),
-    /has asked CT 1000101 on pve2 to start/,
-  );
+  assert.match(startProblems(taken(13_000, { phase: 'live' })).join(), /is starting CT 1000101 on pve2/);
 });

@@ -66,17 +66,17 @@ test('the state identifies the copy when its node fails', () => {
 
 test('without the state, a guest on a failed node may be the original or a copy', () => {
   const w = copied().dies('pve2').forgets('pve2').record('dns', { current: null });
-  assert.match(seen(w).problems, /whether CT 101 on pve2 is the original of dns or a later copy/);
+  assert.match(seen(w).problems, /CT 101 on pve2 may be the original of dns or a newer copy/);
   // Another host has moved the guest there since.
   w.record('dns', { current: copyOf({ node: 'pve1', vmid: 101 }) });
-  assert.match(seen(w).problems, /this state has never seen it there/);
+  assert.match(seen(w).problems, /has no record of it on that node/);
 });
 
 test('reports a copy whose lineage line was removed manually', () => {
   const w = copied().but((x) => void (x.view.lineages = []));
   assert.match(
     seen(w).problems,
-    /CT 101 on pve2 is known as a copy of dns, and its notes do not say what it is/,
+    /CT 101 on pve2 is known as a copy of dns, but its notes have no valid lineage line/,
   );
 });
 
@@ -104,7 +104,7 @@ test('an original whose config was moved is proven stopped by its node’s netst
   const w = copied('stopped', 'restored');
   assert.equal(proofOfOriginal(w).level, 2);
   w.node('pve1').netstat = [101];
-  assert.match(proofOfOriginal(w).rests.join(), /netstat there shows an interface of CT 101/);
+  assert.match(proofOfOriginal(w).rests.join(), /netstat of the node shows an interface of CT 101/);
   assert.equal(proofOfOriginal(w).level, 0);
   w.node('pve1').netstat = null;
   assert.equal(proofOfOriginal(w).level, 0);
@@ -123,7 +123,7 @@ test('the proof unreachable is not enough, whatever the inventory accepts', () =
     .dies('pve1');
   const decision = w.decides();
   assert.equal(decision.kind, 'blocked');
-  assert.match(decision.why, /P1.*failover\.identity: same-vmid demands one/);
+  assert.match(decision.why, /\(proof: unreachable\).*failover\.identity: same-vmid requires stronger proof/);
   assert.equal(w.reads('pve1', 'off').decides().action?.vmid, 101);
 });
 
@@ -145,6 +145,6 @@ test('lists the obstacles to moving a config', () => {
     obstacles(world(), configOf({ mounts: [{ ...root, source: 'nas:101/vm-101-disk-0.raw' }] })),
     /^rootfs \(nas:101\/vm-101-disk-0\.raw\) is on shared storage/,
   );
-  assert.match(obstacles(world().guard('pve1', 101)), /an HA entry ct:101 \(disabled\)/);
+  assert.match(obstacles(world().guard('pve1', 101)), /the HA entry ct:101 \(disabled\)/);
   assert.match(obstacles(world().but((w) => void (w.view.standalone = true))), /stand-alone/);
 });

@@ -33,7 +33,7 @@ test('guests on online nodes are subject to the limit per run, unless moved indi
   const w = full();
   const all = decided(w, NAMES, 'planned');
   assert.deepEqual(moved(all), ['app-1', 'app-2', 'app-3']);
-  assert.equal(all.at(-1)?.why, 'limits: 3 failovers in this run, the limit is 3');
+  assert.equal(all.at(-1)?.why, 'limits: 3 failovers in this run, and the limit is 3');
   assert.match(all.at(-1)?.gates.at(-1)?.flip ?? '', /`proxwarden failover app-5 --planned`$/);
   assert.equal(w.decides('app-5', { mode: 'planned' }).kind, 'failover');
 });

@@ -67,16 +67,16 @@ test('a copy is kept if it may have unique data', () => {
   const started = { type: 'vzstart', startedAt: NOW - 5 * HOUR };
   const bind = { ...DISK, key: 'mp0', kind: 'bind' as const, source: '/srv', backup: false };
   const cases: [RegExp, RedundancyInput][] = [
-    [/may hold what was written/, moved([undefined, 'yes'])],
-    [/may hold what was written/, { ...given, container: 'db' }],
-    [/worked on it since its backup \(vzstart\)/, { ...given, tasks: [...given.tasks, started] }],
-    [/does not remember/, { ...given, tasks: [started] }],
+    [/may contain data written/, moved([undefined, 'yes'])],
+    [/may contain data written/, { ...given, container: 'db' }],
+    [/used or changed since its backup \(vzstart\)/, { ...given, tasks: [...given.tasks, started] }],
+    [/no longer shows whether it was used/, { ...given, tasks: [started] }],
     // The dump is that of the nightly job, after the next copy had been made from an earlier backup.
-    [/does not remember/, { ...given, tasks: [{ type: 'vzdump', startedAt: NOW - HOUR }] }],
+    [/no longer shows whether it was used/, { ...given, tasks: [{ type: 'vzdump', startedAt: NOW - HOUR }] }],
     [/snapshots \(before-upgrade\)/, { ...given, snapshots: ['before-upgrade'] }],
-    [/holds its mp0/, { ...given, detail: { config: configOf({ mounts: [DISK, bind] }) } }],
+    [/no backup contains its mp0/, { ...given, detail: { config: configOf({ mounts: [DISK, bind] }) } }],
     [
-      /holds its unused0/,
+      /no backup contains its unused0/,
       {
         ...given,
         detail: {
@@ -115,7 +115,7 @@ const successors: readonly (readonly [string, Parameters<typeof moved>[1], boole
 for (const [what, change, goes] of successors)
   test(`the copy that took over is ${what}: ${goes ? 'the older one has no unique data' : 'the older one is kept'}`, () => {
     const why = whyNotRedundant(moved(undefined, change));
-    assert.equal(why, goes ? null : 'it may hold what was written after its last backup');
+    assert.equal(why, goes ? null : 'it may contain data written after its last backup');
   });
 
 function secondOf({ line }: ClusterView['lineages'][number]): ClusterView['lineages'][number] {

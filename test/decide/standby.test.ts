@@ -113,9 +113,9 @@ test('only an unchanged standby may be deleted automatically', () => {
   assert.equal(kept({}), null);
   assert.equal(kept({ lock: 'backup' }), null);
   assert.match(kept({ status: 'running' }) ?? '', /has started it/);
-  assert.match(kept({ startedSinceRestore: true }) ?? '', /may have worked in it/);
-  assert.match(kept({ startedSinceRestore: null }) ?? '', /does not remember/);
-  assert.match(kept({ status: null }) ?? '', /does not say/);
+  assert.match(kept({ startedSinceRestore: true }) ?? '', /its data may have changed/);
+  assert.match(kept({ startedSinceRestore: null }) ?? '', /no longer shows whether it was started/);
+  assert.match(kept({ status: null }) ?? '', /does not report whether it is running/);
   assert.match(kept({ onboot: true }) ?? '', /onboot=1/);
   assert.match(kept({ cutOff: false }) ?? '', /network/);
   assert.match(kept({}, true) ?? '', /protected/);
@@ -135,11 +135,11 @@ test('a guest gets no standby if that would be incomplete or could access real d
   assert.equal(bars({ raw }), '');
   assert.match(
     bars({ raw }, shell),
-    /lxc\.apparmor\.profile over the root shell, and a standby would lack it/,
+    /lxc\.apparmor\.profile through the root shell, but a standby would lack it/,
   );
   assert.match(
     bars({ hookscript: 'local:snippets/mount.sh' }),
-    /would run as root on the node for a standby/,
+    /would also run as root on the node for a standby/,
   );
   assert.match(bars({ devices: [{ key: 'dev0', path: '/dev/sdb' }] }), /dev0 would give a standby/);
   // A failover's copy has no USB device either.
@@ -172,9 +172,13 @@ test('the overview shows the newest startable standby, and any problems', () => 
       [
         'dns',
         999_100_101,
-        'standby on pve2 of the backup of 1 h ago (11:00) (no room; CT 999200101 on pve2 is left alone: somebody has started it)',
+        'standby on pve2 from the backup of 1 h ago (11:00) (no room; CT 999200101 on pve2 is kept because somebody has started it)',
       ],
-      ['gone', 999_100_101, 'standby on pve2 of the backup of 1 h ago (11:00) (the inventory wants none)'],
+      [
+        'gone',
+        999_100_101,
+        'standby on pve2 from the backup of 1 h ago (11:00) (not configured in the inventory)',
+      ],
     ],
   );
 });
@@ -191,22 +195,25 @@ test('a standby that no failover could start now is not ready', () => {
       .map((row) => standbyText(row, NOW))
       .join();
   };
-  const ready = 'standby on pve2 of the backup of 1 h ago (11:00)';
+  const ready = 'standby on pve2 from the backup of 1 h ago (11:00)';
   const lock = (name: string) => (_w: World, there: GuestView) => void (there.lock = name);
   assert.equal(
     said(() => undefined),
     ready,
   );
-  assert.match(said(lock('backup')), /^no standby \(CT 999100101 on pve2 is locked \(backup\), so no/);
+  assert.match(
+    said(lock('backup')),
+    /^no standby \(CT 999100101 on pve2 is locked \(backup\), so a failover cannot use it/,
+  );
   assert.equal(said(lock('backup'), { saved: false }), ready, 'a backup lock is temporary');
   assert.match(said(lock('create'), { saved: false }), /^no standby .*locked \(create\)/);
   assert.match(
     said((_w, there) => void (there.status = 'running')),
-    /^no standby .* runs, so no/,
+    /^no standby .* is running, so a failover cannot use it/,
   );
   assert.match(
     said((w) => void w.view.guests.pop()),
-    /^no standby \(CT 999100101 on pve2 is gone\)/,
+    /^no standby \(CT 999100101 on pve2 no longer exists\)/,
   );
   assert.match(
     said((w) => void (w.node('pve2').online = false)),
@@ -236,6 +243,6 @@ test('a standby that has taken over is no longer a standby, even if the record s
       .map((row) => standbyText(row, NOW))
       .join();
   };
-  assert.equal(overview(101), 'standby on pve2 of the backup of 1 h ago (11:00)');
-  assert.equal(overview(own.vmid), 'no standby (it runs on pve2 itself)');
+  assert.equal(overview(101), 'standby on pve2 from the backup of 1 h ago (11:00)');
+  assert.equal(overview(own.vmid), 'no standby (the guest itself runs on pve2)');
 });

@@ -80,13 +80,13 @@ const rows: readonly (readonly [string, Verdict['kind'] | 'grace', RegExp, World
   [
     'the HA manager keeps it stopped',
     'stopped-by-hand',
-    /HA manager has been told to keep it stopped/,
+    /requested HA state is stopped/,
     ended('vzstop', 1).but((w) => w.view.ha.push({ ...HA, state: 'stopped' })),
   ],
   [
     'the HA manager keeps it disabled, and its node has failed',
     'stopped-by-hand',
-    /told to keep it disabled/,
+    /requested HA state is disabled/,
     dead()
       .forgets('pve1')
       .but((w) => w.view.ha.push({ ...HA, state: 'disabled' })),
@@ -108,7 +108,7 @@ const rows: readonly (readonly [string, Verdict['kind'] | 'grace', RegExp, World
   [
     'its node has failed, the state is lost, and the cluster still lists the stop',
     'stopped-by-hand',
-    /vzshutdown\) before pve1 fell silent/,
+    /vzshutdown\) before pve1 stopped responding/,
     listed(dead().forgets('pve1'), task('vzstart', 60), task('vzshutdown', 5)),
   ],
   [
@@ -151,7 +151,7 @@ const rows: readonly (readonly [string, Verdict['kind'] | 'grace', RegExp, World
   [
     'the copy was stopped manually',
     'stopped-by-hand',
-    /pve2 can't be asked/,
+    /pve2 cannot be queried/,
     world()
       .copy({}, 'stopped')
       .dies('pve2')

@@ -52,11 +52,11 @@ test('a standby needs neither free disk space nor the backup storage', () => {
 
 for (const [what, patch, reason] of [
   ['runs', { status: 'running' }, /somebody has started it/],
-  ['was started once', { startedSinceRestore: true }, /somebody has started it, and may have worked in it/],
-  ['was perhaps started once', { startedSinceRestore: null }, /does not remember/],
+  ['was started once', { startedSinceRestore: true }, /it has been started, and its data may have changed/],
+  ['was perhaps started once', { startedSinceRestore: null }, /no longer shows whether it was started/],
   ['is locked', { lock: 'backup' }, /locked \(backup\)/],
   ['would start with its node', { onboot: true }, /onboot=1/],
-  ['is connected', { cutOff: false }, /connected its network/],
+  ['is connected', { cutOff: false }, /its network has been connected/],
   [
     'has the network of another guest',
     { nets: { net0: 'name=eth0,hwaddr=BC:24:11:09:09:09' } },
@@ -76,7 +76,10 @@ test('a standby of an older backup than the newest is not used', () => {
     .decides();
   assert.equal(started(decision), undefined);
   assert.equal(decision.action?.volid, 'nas:backup/ct101-5min');
-  assert.match(why(decision), /it holds .*11_00_00.*, and nas:backup\/ct101-5min is the one to use/);
+  assert.match(
+    why(decision),
+    /was restored from .*11_00_00.*, but the backup to use is nas:backup\/ct101-5min/,
+  );
 });
 
 test('of two standbys, the one with the newest backup is started', () => {
@@ -132,7 +135,7 @@ test('reports a standby that is missing, or whose node does not respond', () => 
   const { action } = withStandby().entry('dns', { standby: undefined }).decides();
   assert.equal(action?.standby, undefined);
   const silent = none.but((w) => void Object.assign(w.node('pve3'), { apiAnswers: false }));
-  assert.match(why(silent.decides()), /a standby: pve3 does not answer/);
+  assert.match(why(silent.decides()), /a standby: pve3 does not respond/);
 });
 
 test('a request for another node or another backup gets a restore', () => {

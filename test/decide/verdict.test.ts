@@ -35,13 +35,13 @@ function asked(require: 'all' | 'any', ...how: readonly Parameters<typeof probeO
 }
 
 const rows: readonly (readonly [string, Verdict['kind'], RegExp, World])[] = [
-  ['all checks pass', 'healthy', /1 of 1 probes pass, slowest 3 ms/, world()],
+  ['all checks pass', 'healthy', /1 of 1 checks pass, slowest 3 ms/, world()],
   ['a check is refused', 'unhealthy', /connection refused/, world().answers('dns', 'refused')],
   ['its node is known offline', 'unhealthy', /node pve1 is offline/, world().dies('pve1')],
   [
     'the guest stopped unexpectedly',
     'unhealthy',
-    /it is stopped on pve1/,
+    /^stopped on pve1/,
     world().answers('dns', 'silent').stops('pve1', 101),
   ],
   [
@@ -85,7 +85,7 @@ const rows: readonly (readonly [string, Verdict['kind'], RegExp, World])[] = [
   [
     'its node failed after an operator had stopped it',
     'stopped-by-hand',
-    /stopped by root@pam; pve1 can't be asked now/,
+    /stopped by root@pam; pve1 cannot be queried now/,
     world().stops('pve1', 101).dies('pve1').record('dns', { stoppedByHand: 'stopped by root@pam' }),
   ],
   [
@@ -103,7 +103,7 @@ const rows: readonly (readonly [string, Verdict['kind'], RegExp, World])[] = [
   [
     'fewer than half of the canaries respond',
     'inconclusive',
-    /only 0 of 2 canaries answer/,
+    /only 0 of 2 canaries respond/,
     world()
       .dies('pve1')
       .but((w) => w.observation.canaries.splice(0, 2, lost, lost)),
@@ -127,7 +127,7 @@ const rows: readonly (readonly [string, Verdict['kind'], RegExp, World])[] = [
   [
     'there is no quorate view',
     'inconclusive',
-    /no node with quorum answers/,
+    /no node with quorum responds/,
     world()
       .answers('dns', 'silent')
       .but((w) => {
@@ -137,7 +137,7 @@ const rows: readonly (readonly [string, Verdict['kind'], RegExp, World])[] = [
   [
     'the cluster was not observed',
     'inconclusive',
-    /no node with quorum answers/,
+    /no node with quorum responds/,
     world()
       .answers('dns', 'silent')
       .but((w) => {
@@ -147,7 +147,7 @@ const rows: readonly (readonly [string, Verdict['kind'], RegExp, World])[] = [
   [
     'two quorate views differ',
     'inconclusive',
-    /no answer .*, but the views of cluster home disagree: .* sees pve2, pve3, .* sees pve3/,
+    /no response .*, but the nodes of cluster home disagree \(.* sees pve2, pve3; .* sees pve3/,
     world()
       .dies('pve1')
       .but((w) => void Object.assign(w.view.endpoints[2] ?? {}, { online: ['pve3'] })),
@@ -155,7 +155,7 @@ const rows: readonly (readonly [string, Verdict['kind'], RegExp, World])[] = [
   [
     'the others report its node offline, but the node’s API responds',
     'inconclusive',
-    /disagree: the others say that pve1 is offline, and its own API answers/,
+    /cluster home reports pve1 as offline although its API responds/,
     world()
       .dies('pve1')
       .but((w) => void Object.assign(w.view.endpoints[0] ?? {}, { ok: true })),
@@ -175,13 +175,13 @@ const rows: readonly (readonly [string, Verdict['kind'], RegExp, World])[] = [
   [
     'two quorate views differ, and it passes its checks',
     'healthy',
-    /probes pass/,
+    /checks pass/,
     world().but((w) => void Object.assign(w.view.endpoints[2] ?? {}, { online: ['pve3'] })),
   ],
   [
     'the vmid is not in the cluster',
     'inconclusive',
-    /vmid 101 is not in cluster home/,
+    /vmid 101 was not found in cluster home/,
     world()
       .answers('dns', 'silent')
       .but((w) => {
@@ -191,7 +191,7 @@ const rows: readonly (readonly [string, Verdict['kind'], RegExp, World])[] = [
   [
     'it was not checked in this run',
     'inconclusive',
-    /not probed/,
+    /not checked/,
     world().but((w) => {
       w.observation.probes = {};
     }),
@@ -199,7 +199,7 @@ const rows: readonly (readonly [string, Verdict['kind'], RegExp, World])[] = [
   [
     'most guests on online nodes fail with it',
     'inconclusive',
-    /so do 3 of 5 services on live nodes/,
+    /3 of 5 services on online nodes are failing/,
     neighbours(world().answers('dns', 'silent'), 2),
   ],
   ['a minority fails with it', 'unhealthy', /refused/, neighbours(world().answers('dns', 'refused'), 1)],
@@ -218,7 +218,7 @@ const rows: readonly (readonly [string, Verdict['kind'], RegExp, World])[] = [
   [
     'its name cannot be looked up',
     'inconclusive',
-    /name not found: dns\.home: that says nothing of the service/,
+    /name not found: dns\.home, so the state of the service is unknown/,
     world().answers('dns', 'unasked'),
   ],
   [
@@ -230,7 +230,7 @@ const rows: readonly (readonly [string, Verdict['kind'], RegExp, World])[] = [
   [
     'with require: any, one check was refused and the other could not run',
     'inconclusive',
-    /refused \(and 1 more\): that says nothing/,
+    /refused \(and 1 more\), so the state of the service is unknown/,
     asked('any', 'refused', 'unasked'),
   ],
   [
@@ -424,7 +424,7 @@ function askedByName(failing: number): World {
 test('a check of named guests also counts what the state knows of the others', () => {
   assert.equal(verdictOf(askedByName(0)).kind, 'unhealthy');
   assert.equal(verdictOf(askedByName(0), 'c0').kind, 'unhealthy');
-  assert.match(verdictOf(askedByName(1)).reason, /so do 3 of 5 services on live nodes/);
+  assert.match(verdictOf(askedByName(1)).reason, /3 of 5 services on online nodes are failing/);
 });
 
 /** Three guests whose checks get bad responses from these addresses; `name`: the check uses a name that resolved to it. */

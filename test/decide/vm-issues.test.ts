@@ -32,12 +32,12 @@ tpmstate0: local:201/vm-201-disk-2.raw,size=4M`),
 test('an excluded disk and a USB device block until the inventory accepts their loss', () => {
   const config = 'scsi0: local:1,size=8G\nscsi1: local:2,backup=0,size=8G\nusb0: host=10c4:ea60';
   assert.deepEqual(issues(config), [
-    'blocks: scsi1 is left out of backups: the copy would lack that disk',
+    'blocks: scsi1 is excluded from backups, so the copy would lack that disk',
     'blocks: usb0 is a device of its node (host=10c4:ea60), which only root can restore',
   ]);
   assert.deepEqual(issues(config, ['scsi1', 'usb0']), [
-    'loses: scsi1 is left out of backups: the copy lacks that disk',
-    'loses: usb0 is a device of its node (host=10c4:ea60), which only root can restore: the copy comes up without it',
+    'loses: scsi1 is excluded from backups, so the copy lacks that disk',
+    'loses: usb0 is a device of its node (host=10c4:ea60), which only root can restore, so the copy starts without it',
   ]);
 });
 
@@ -49,15 +49,15 @@ test('a PCI device needs a resource mapping, or its loss is accepted', () => {
     'blocks: hostpci0 is a device of its node (0000:01:00.0), which only root can restore',
   ]);
   assert.deepEqual(issues('hostpci0: mapping=gpu,pcie=1'), [
-    'loses: hostpci0 uses a resource mapping: it starts only where that names a device',
+    'loses: hostpci0 uses a resource mapping, so the copy starts only on a node that has a device in that mapping',
   ]);
 });
 
 test('a serial port and a shared directory are reported, but do not block', () => {
   assert.deepEqual(issues('serial0: /dev/ttyS0\nvirtiofs0: photos,cache=auto\nrng0: source=/dev/hwrng'), [
-    'loses: serial0 is a port of its node (/dev/ttyS0): it starts only where there is one, too',
-    "loses: virtiofs0 shares the directory photos, which is in no backup: the copy gets the target's directory",
-    "loses: rng0 uses its node's random number generator (/dev/hwrng): it starts only where there is one, too",
+    'loses: serial0 is a port of its node (/dev/ttyS0), so the copy starts only on a node that also has one',
+    "loses: virtiofs0 shares the directory photos, which is not backed up, so the copy gets the target's directory",
+    "loses: rng0 uses its node's random number generator (/dev/hwrng), so the copy starts only on a node that also has one",
   ]);
 });
 
@@ -73,8 +73,8 @@ test('a second copy never gets the directory that the original writes to', () =>
 
 test('reports what runs as root on the target node, and blocks a hibernated VM', () => {
   assert.deepEqual(issues('args: -device x\nhookscript: local:snippets/up.sh\nlock: suspended'), [
-    'blocks: it is hibernated, and so can be neither backed up nor stopped',
-    'loses: its hookscript local:snippets/up.sh and args come along and run as root on the other node, too',
+    'blocks: the VM is hibernated, so it cannot be backed up or stopped',
+    'loses: the copy keeps the hookscript local:snippets/up.sh and args, which will run as root on the target node',
   ]);
 });
 
@@ -84,8 +84,8 @@ test('blocks a failover of a VM with container-only settings, and names the fix'
   assert.deepEqual(
     found.map(({ severity, fix }) => [severity, fix]),
     [
-      ['blocks', 'set failover.identity: new-vmid for it'],
-      ['blocks', 'set failover.restoreVia: api for it'],
+      ['blocks', 'set failover.identity: new-vmid for this VM'],
+      ['blocks', 'set failover.restoreVia: api for this VM'],
     ],
   );
 });
@@ -95,8 +95,8 @@ test('reports container-only inventory settings on a VM, and names the fix', () 
   assert.deepEqual(
     vmLimitations(guest.failover).map(({ what, fix }) => `${what} → ${fix}`),
     [
-      'failover.identity: same-vmid is for containers only → set failover.identity: new-vmid for it',
-      'failover.restoreVia: shell is for containers only → set failover.restoreVia: api for it',
+      'failover.identity: same-vmid is for containers only → set failover.identity: new-vmid for this VM',
+      'failover.restoreVia: shell is for containers only → set failover.restoreVia: api for this VM',
     ],
   );
   assert.deepEqual(vmLimitations(containerOf({}).failover), []);

@@ -57,7 +57,7 @@ function told({ before = armed(), after = armed(), looks = [60, 260], masterLag 
 const TABLE: readonly (readonly [string, 'off' | 'unknown', RegExp, Story])[] = [
   ['armed, and not responding for more than three minutes', 'off', /has had 3 min 20 s without quorum/, {}],
   ['exactly three minutes', 'off', /3 min/, { looks: [60, 240] }],
-  ['a second less', 'unknown', /has had its time in 1 s$/, { looks: [60, 239] }],
+  ['a second less', 'unknown', /counts as fenced in 1 s$/, { looks: [60, 239] }],
   ['seen offline for the first time', 'unknown', /in 3 min$/, { looks: [60] }],
   [
     'it was not seen before',
@@ -75,35 +75,30 @@ const TABLE: readonly (readonly [string, 'off' | 'unknown', RegExp, Story])[] = 
   [
     'the last LRM status is idle',
     'unknown',
-    /last word of its HA service \(LRM\) is wait_for/,
+    /its HA service \(LRM\) last reported wait_for/,
     { after: armed({ state: 'wait_for_agent_lock' }) },
   ],
   [
     'it was shutting down',
     'unknown',
-    /last word of its HA service \(LRM\) is shutdown mode/,
+    /its HA service \(LRM\) last reported shutdown mode/,
     { after: armed({ mode: 'shutdown' }) },
   ],
   ['the LRM has written its status since, so the node had recovered', 'unknown', /in 3 min$/, { word: 8 }],
   [
     'the host’s clock has jumped, but the manager’s has not',
     'unknown',
-    /its time in 3 min$/,
+    /counts as fenced in 3 min$/,
     { masterLag: 200 },
   ],
   ['the host’s clock was set back', 'unknown', /in 3 min 10 s|in 3 min$/, { looks: [60, 50] }],
   [
     'there was no poll for ten minutes, so it may have gone idle',
     'unknown',
-    /switched off in between/,
+    /disarmed in between/,
     { looks: [600, 900] },
   ],
-  [
-    'Proxmox VE 9',
-    'unknown',
-    /has not been measured on Proxmox VE 9/,
-    { after: armed({ version: '9.1.2' }) },
-  ],
+  ['Proxmox VE 9', 'unknown', /has not been tested on Proxmox VE 9/, { after: armed({ version: '9.1.2' }) }],
 ];
 for (const [what, power, detail, story] of TABLE)
   test(`a watchdog reports ${power}: ${what}`, () => {
@@ -155,13 +150,13 @@ test('waits for the watchdog without an alert, explains the wait to a manual req
           driver: 'ha-watchdog',
           power: 'unknown',
           at: NOW,
-          detail: 'its watchdog was armed, and has had its time in 2 min',
+          detail: 'its watchdog was armed, and the node counts as fenced in 2 min',
           dueAt: NOW + 2 * MINUTE,
         }),
       );
   const decision = waiting().decides();
   assert.equal(decision.kind, 'wait', decision.why);
-  assert.match(decision.why, /has had its time in 2 min/);
+  assert.match(decision.why, /counts as fenced in 2 min/);
   assert.equal(
     waiting()
       .but((w) => (w.observation.backups = []))

@@ -36,7 +36,7 @@ function say(w: World, node: string): void {
 
 test('suspects the wrong plug only if another node was online at the fence and gone for a minute after it', () => {
   const why = (w: World): string => wrongPlugAlarm(w.state, w.view) ?? '';
-  const text = 'pve3 went down within a minute of the fence of pve1: perhaps the wrong plug';
+  const text = 'pve3 went offline within a minute after pve1 was fenced (possibly the wrong plug)';
   for (const seen of [undefined, FENCED_AT - MINUTE, FENCED_AT + MINUTE]) assert.equal(why(both(seen)), text);
   assert.equal(why(both(FENCED_AT + MINUTE + 1)), '');
   const other = both();
@@ -49,7 +49,7 @@ test('a node whose API stops responding causes a doubt for a minute, which is no
   w.node('pve3').apiAnswers = false;
   w.state.fenced['home/pve1'] = { at: NOW, othersOnline: ['pve2', 'pve3'] };
   recordWrongPlugs(w.state, w.view);
-  assert.match(fenceDoubt(w.state, w.view, 'pve1')?.why ?? '', /perhaps the wrong plug/);
+  assert.match(fenceDoubt(w.state, w.view, 'pve1')?.why ?? '', /possibly the wrong plug/);
   w.node('pve3').apiAnswers = true;
   assert.equal(fenceDoubt(w.state, w.view, 'pve1'), null);
 });
@@ -68,7 +68,7 @@ test('the alarm marks both fences as unverified, and ends when both nodes are co
   assert.equal(wrongPlugAlarm(w.state, w.view), null);
   recordWrongPlugs(w.state, w.view);
   assert.equal(wrongPlugAlarm(w.state, w.view), null, 'the next poll does not raise it again');
-  assert.match(fenceDoubt(w.state, w.view, 'pve1')?.why ?? '', /nobody has rehearsed it since/);
+  assert.match(fenceDoubt(w.state, w.view, 'pve1')?.why ?? '', /has not been rehearsed since/);
 });
 
 test('the alarm ends when one node recovers, and voids the confirmation of the other', () => {
@@ -112,6 +112,6 @@ test('the proof names the doubt, and asks for a confirmation of both nodes', () 
     now: w.now,
   });
   assert.ok(level < 2);
-  assert.match(rests.at(-1) ?? '', /perhaps the wrong plug/);
+  assert.match(rests.at(-1) ?? '', /possibly the wrong plug/);
   assert.match(raise[0] ?? '', /confirm home\/pve1` and `proxwarden fence confirm home\/pve3`/);
 });

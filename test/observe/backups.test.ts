@@ -106,7 +106,7 @@ test('gives a reason for each node if none can list the storage', async () => {
   Object.assign(store.view.nodes[2] ?? {}, { apiAnswers: false });
   const { problem, node } = await store.read();
   assert.equal(node, null);
-  assert.equal(problem, 'not online (through pve1); timed out (through pve2); pve3 does not answer');
+  assert.equal(problem, 'not online (through pve1); timed out (through pve2); pve3 does not respond');
 });
 
 test('queries only responding nodes on which the storage is configured and active', async () => {
@@ -120,7 +120,7 @@ test('queries only responding nodes on which the storage is configured and activ
   assert.deepEqual(store.asked, []);
   assert.equal(
     problem,
-    'no node of cluster home that answers sees the backup storage nas (pve1 does not answer; it is not active on pve2; it is not set up for pve3)',
+    'no responding node of cluster home can access the backup storage nas (pve1 does not respond; not active on pve2; not configured for pve3)',
   );
 });
 
@@ -153,7 +153,7 @@ test('inspects only ten backups if one of them belongs to the guest', async () =
   store.listed = Array.from({ length: 12 }, (_, index) => snapshot(60 + index * 60));
   const { backups } = await store.read();
   assert.equal(backups.filter((b) => b.archived !== null).length, 10);
-  assert.equal(backups.at(-1)?.problem, 'not looked into: too many newer ones');
+  assert.equal(backups.at(-1)?.problem, 'not inspected, because there are too many newer backups');
 });
 
 test('a snapshot of a running vzdump of the guest is unfinished', async () => {
@@ -161,7 +161,7 @@ test('a snapshot of a running vzdump of the guest is unfinished', async () => {
   store.listed = [snapshot(9), snapshot(60)];
   store.tasks = [dump()];
   const [newest, older] = (await store.read()).backups;
-  assert.match(newest?.unfinished ?? '', /a vzdump of it runs on pve1/);
+  assert.match(newest?.unfinished ?? '', /vzdump is still running on pve1/);
   assert.equal(newest?.archived, null);
   assert.equal(older?.unfinished, null);
 });
@@ -172,7 +172,7 @@ test('in a job of several guests, only the locked guest’s backup is unfinished
   store.tasks = [dump({ id: '', startedAt: NOW - 60 * MINUTE })];
   assert.equal((await store.read()).backups[0]?.unfinished, null);
   store.view.details.push(detailOf('pve1', 101, { lock: 'backup' }));
-  assert.match((await store.read()).backups[0]?.unfinished ?? '', /runs on pve1/);
+  assert.match((await store.read()).backups[0]?.unfinished ?? '', /running on pve1/);
 });
 
 test('a lock that was left behind, or a task of another guest, makes no backup unfinished', async () => {
@@ -197,6 +197,6 @@ test('reports the missing key for an encrypted backup that cannot be read', asyn
   store.inside = () => null;
   assert.equal(
     (await store.read()).backups[0]?.problem,
-    "its config can't be read: it is encrypted, and storage nas has no encryption key in this cluster (wrong key)",
+    'its config cannot be read: the backup is encrypted, but storage nas has no encryption key in this cluster (wrong key)',
   );
 });

@@ -64,7 +64,7 @@ test('reads the boot time and votes of a node that has booted alone over the roo
   });
   assert.match(
     problems[0] ?? '',
-    /^pve2 has booted and has no quorum without pve1, which was not there before/,
+    /^pve2 has booted and has no quorum without pve1, but has the newest configs because pve1 was already offline/,
   );
 });
 

@@ -9,6 +9,6 @@ test('advises checking the network if all nodes respond but each sees only itsel
   assert.deepEqual(partitionProblems({ ...view, problems }), problems, 'they reach each other');
   for (const endpoint of view.endpoints) endpoint.online = [endpoint.node ?? ''];
   assert.deepEqual(partitionProblems({ ...view, problems }), [
-    "pve1 and pve2 don't hear each other, so none of them has quorum: look at the cable between them",
+    'pve1 and pve2 cannot reach each other, so none of them has quorum; check the cable between them',
   ]);
 });

@@ -44,13 +44,13 @@ function answer(
 ): [boolean, string, number?] {
   if (spec.kind === 'tcp') return [open.includes(spec.port), 'connection refused'];
   if (spec.kind === 'dns') return [dns.includes(spec.name), 'SERVFAIL'];
-  if (spec.kind === 'ping') return [pings, 'no answer within 3s'];
+  if (spec.kind === 'ping') return [pings, 'no response within 3s'];
   if (spec.kind !== 'http') throw new Error('nothing is run');
   const url = new URL(spec.url);
   const status = http[Number(url.port === '' ? { 'http:': 80, 'https:': 443 }[url.protocol] : url.port)];
-  if (status === undefined) return [false, 'the answer is not HTTP'];
+  if (status === undefined) return [false, 'the response is not HTTP'];
   const ok = status >= 200 && status <= 399;
-  return ok ? [true, 'answered in 3 ms'] : [false, 'any wording', status];
+  return ok ? [true, 'responded in 3 ms'] : [false, 'any wording', status];
 }
 
 test('proposes a status check for an http port, and a tcp check if the port does not speak http', async () => {
@@ -61,12 +61,12 @@ test('proposes a status check for an http port, and a tcp check if the port does
   assert.deepEqual(checks, [
     {
       check: { http: { url: `https://${HOST}/`, status: 401, insecure: true } },
-      note: 'web, it answered 401',
+      note: 'web, returned status 401',
     },
     { check: { http: `http://${HOST}/` }, note: 'web' },
     {
       check: { tcp: `${HOST}:8080` },
-      review: `it answered http://${HOST}:8080/ with 502: is it well? An http check would say more`,
+      review: `http://${HOST}:8080/ returned status 502; check whether the service works, then use an http check`,
     },
     { check: { tcp: `${HOST}:3306` }, note: 'MySQL' },
   ]);
@@ -75,14 +75,14 @@ test('proposes a status check for an http port, and a tcp check if the port does
 });
 
 test('prefers a local name to an upstream one for a DNS check', async () => {
-  const review = 'ask for a name that only this server can know';
+  const review = 'query a name that only this server can resolve';
   const local = await proposed({ open: [53], dns: ['localhost', '.'] });
   assert.deepEqual(local.checks, [{ check: { dns: { server: HOST, name: 'localhost' } }, review }]);
   const root = await proposed({ open: [53], dns: ['.'] });
   assert.deepEqual(root.checks, [{ check: { dns: { server: HOST, name: '.', type: 'NS' } }, review }]);
   const mute = await proposed({ open: [53] });
   assert.deepEqual(mute.checks, [
-    { check: { tcp: `${HOST}:53` }, note: 'name server; it answered no simple question' },
+    { check: { tcp: `${HOST}:53` }, note: 'name server; it did not respond to a test query' },
   ]);
 });
 
@@ -92,14 +92,14 @@ test('warns that the check is weak if only ssh, only a ping, or nothing responds
     ssh.checks.map((check) => check.check),
     [{ tcp: `${HOST}:22` }],
   );
-  assert.match(ssh.checks[0]?.review ?? '', /not that its service does/);
+  assert.match(ssh.checks[0]?.review ?? '', /only shows that the guest is running/);
   const ping = await proposed({ pings: true });
   assert.deepEqual(ping.checks[0]?.check, { ping: HOST });
-  assert.match(ping.checks[0]?.review ?? '', /answers a ping, but on no well-known port/);
+  assert.match(ping.checks[0]?.review ?? '', /responds to ping, but on no well-known port/);
   const none = await proposed({});
   assert.match(
     none.checks[0]?.review ?? '',
-    /nothing of it answers this machine, not even a ping \(no answer/,
+    /does not respond to the ProxWarden host, not even to ping \(no response/,
   );
 });
 

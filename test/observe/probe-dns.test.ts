@@ -69,7 +69,7 @@ test('times out if the server does not respond', async (t) => {
   const start = performance.now();
   const result = await ask(port, { timeoutMs: 200 });
   assert.deepEqual([result.ok, result.answered, result.latencyMs], [false, false, null]);
-  assert.equal(result.reason, 'no answer within 200 ms');
+  assert.equal(result.reason, 'no response within 200 ms');
   assert.ok(performance.now() - start < 800);
 });
 

@@ -32,7 +32,7 @@ test('simultaneous pings share one process, with each address once', async (t) =
   for (const each of results)
     assert.deepEqual(
       [each.ok, each.answered, each.latencyMs, each.reason],
-      [true, true, 12.3, 'answered in 12 ms'],
+      [true, true, 12.3, 'responded in 12 ms'],
     );
   const asked = readFileSync(join(dir, 'asked'), 'utf8').trimEnd().split('\n').toSorted();
   assert.deepEqual(asked, [
@@ -102,7 +102,7 @@ test('an unresponsive address delays no other, and the process ends at the last 
   assert.equal(lively.ok, true);
   assert.ok(performance.now() - start < 400);
   const { ok, answered, unknown, reason } = await silent;
-  assert.deepEqual([ok, answered, unknown, reason], [false, false, undefined, 'no answer within 500 ms']);
+  assert.deepEqual([ok, answered, unknown, reason], [false, false, undefined, 'no response within 500 ms']);
   assert.ok(performance.now() - start < 1000);
   const pid = Number(readFileSync(join(dir, 'pid'), 'utf8'));
   await eventually('fping is gone', () => !lives(pid));
@@ -138,7 +138,7 @@ test('falls back to ping if fping gives no result', async (t) => {
   const { dir: other } = script(t, 'ping', answers);
   assert.equal((await pings(`${dir}:${other}:/usr/bin:/bin`, ['10.0.0.1']))[0]?.ok, true);
   const [lost] = await pings(programs(t, 'exit 4', 'exit 1').path, ['10.0.0.1']);
-  assert.deepEqual([lost?.ok, lost?.unknown, lost?.reason], [false, undefined, 'no answer within 1.5 s']);
+  assert.deepEqual([lost?.ok, lost?.unknown, lost?.reason], [false, undefined, 'no response within 1.5 s']);
 });
 
 test('pings that got no slot in time have an unknown result', async (t) => {
@@ -147,7 +147,7 @@ test('pings that got no slot in time have an unknown result', async (t) => {
   const results = await pings(path, hosts, 3000);
   const unasked = results.filter((each) => each.unknown === true);
   assert.ok(unasked.length >= 6, `${unasked.length}`);
-  assert.match(unasked[0]?.reason ?? '', /^not asked in time: fping does not work/);
+  assert.match(unasked[0]?.reason ?? '', /^ping not sent in time \(fping does not work/);
   assert.ok(results.every((each) => !each.ok));
 });
 

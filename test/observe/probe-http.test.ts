@@ -40,7 +40,7 @@ test('accepts only the certificate that the inventory names, and is inconclusive
   const ask = (tls: Tls) => get(url, { tls, insecure: true, timeoutMs: 2000 });
   for (const tls of [pin(id.cert), ca('own.pem')]) assert.equal((await ask(tls)).ok, true);
   for (const [tls, reason] of [
-    [pin(other.cert), /^its certificate fingerprint is .*, the inventory pins /],
+    [pin(other.cert), /^its certificate fingerprint is .*, but the inventory pins /],
     [ca('other.pem'), /^certificate is self-signed$/],
   ] as const) {
     const result = await ask(tls);
@@ -83,7 +83,7 @@ test('passes with the expected status and body', async (t) => {
   });
   const result = await get(`${base}/admin/?a=b c`, { body: 'Pi-hole' });
   assert.equal(result.ok, true, result.reason);
-  assert.match(result.reason, /^answered in (\d+|less than 1) ms$/);
+  assert.match(result.reason, /^responded in (\d+|less than 1) ms$/);
   assert.equal((await get(`${base}/h`, { method: 'HEAD' })).ok, true);
   assert.deepEqual(seen, ['GET /admin/?a=b%20c', 'HEAD /h']);
 });
@@ -94,7 +94,10 @@ test('a wrong status is a response, and the reason names the expected one', asyn
     response.end('Pi-hole');
   });
   const result = await get(base, { body: 'Pi-hole' });
-  assert.deepEqual([result.ok, result.answered, result.reason], [false, true, 'status 502, wanted 200-399']);
+  assert.deepEqual(
+    [result.ok, result.answered, result.reason],
+    [false, true, 'status 502, expected 200-399'],
+  );
   assert.equal(result.httpStatus, 502);
   assert.equal(typeof result.latencyMs, 'number');
   const exact = await get(base, {
@@ -103,7 +106,7 @@ test('a wrong status is a response, and the reason names the expected one', asyn
       [401, 403],
     ],
   });
-  assert.equal(exact.reason, 'status 502, wanted 200, 401-403');
+  assert.equal(exact.reason, 'status 502, expected 200, 401-403');
 });
 
 test('redirects are not followed', async (t) => {
@@ -113,7 +116,7 @@ test('redirects are not followed', async (t) => {
     response.writeHead(302, { location: '/elsewhere' }).end();
   });
   assert.equal((await get(base, { status: [[302, 302]] })).ok, true);
-  assert.equal((await get(base, { status: [[200, 200]] })).reason, 'status 302, wanted 200');
+  assert.equal((await get(base, { status: [[200, 200]] })).reason, 'status 302, expected 200');
   assert.equal(requests, 2);
 });
 
@@ -159,7 +162,7 @@ test('servers that never finish run into the deadline, with a sign of life', asy
     const result = await get(url, { body: 'never', timeoutMs: 150 });
     assert.ok(performance.now() - start < 700, name);
     assert.deepEqual([result.ok, result.answered], [false, true], name);
-    assert.equal(result.reason, 'connected, but no answer within 150 ms', name);
+    assert.equal(result.reason, 'connected, but no response within 150 ms', name);
   }
 });
 
@@ -168,7 +171,7 @@ test('endless headers are cut off', async (t) => {
   const result = await get(url, { timeoutMs: 1500 });
   assert.deepEqual(
     [result.ok, result.answered, result.reason],
-    [false, true, 'the answer has endless headers'],
+    [false, true, 'the response headers are too large'],
   );
 });
 
@@ -190,23 +193,23 @@ test('reports a connection that closes early', async (t) => {
   for (const port of [closed, reset, early, middle]) {
     const result = await get(`http://127.0.0.1:${port}/`, { body: 'x' });
     assert.deepEqual([result.ok, result.answered], [false, true]);
-    assert.equal(result.reason, 'connection closed before an answer');
+    assert.equal(result.reason, 'connection closed without a response');
   }
 });
 
 test('reports a server that does not speak HTTP', async (t) => {
   const port = await rawServer(t, (socket) => socket.write('SSH-2.0-OpenSSH_9.2\r\n'));
   const result = await get(`http://127.0.0.1:${port}/`);
-  assert.deepEqual([result.ok, result.answered, result.reason], [false, true, 'the answer is not HTTP']);
+  assert.deepEqual([result.ok, result.answered, result.reason], [false, true, 'the response is not HTTP']);
   const tls = await get(`https://127.0.0.1:${port}/`);
-  assert.deepEqual([tls.ok, tls.answered, tls.reason], [false, true, 'the port does not speak TLS']);
+  assert.deepEqual([tls.ok, tls.answered, tls.reason], [false, true, 'the port does not use TLS']);
 });
 
 test('certificates: reports the fault, and sends no request', async (t) => {
   const now = Date.now();
   const cases = [
     [{ from: now - 30 * DAY_MS, until: now - 3.5 * DAY_MS }, 'certificate expired 3 days ago'],
-    [{ from: now + 5.5 * DAY_MS, until: now + 9 * DAY_MS }, 'certificate not yet valid, only in 5 days'],
+    [{ from: now + 5.5 * DAY_MS, until: now + 9 * DAY_MS }, 'certificate is not valid for another 5 days'],
     [{}, 'certificate is self-signed'],
   ] as const;
   for (const [options, reason] of cases) {
@@ -232,11 +235,11 @@ test('times out if the TLS handshake never completes', async (t) => {
   const result = await get(`https://127.0.0.1:${port}/`, { timeoutMs: 150 });
   assert.deepEqual(
     [result.ok, result.answered, result.reason],
-    [false, true, 'connected, but no answer within 150 ms'],
+    [false, true, 'connected, but no response within 150 ms'],
   );
   const closing = await rawServer(t, (socket) => socket.once('data', () => socket.end()));
   const closed = await get(`https://127.0.0.1:${closing}/`);
-  assert.deepEqual([closed.answered, closed.reason], [true, 'connection closed before an answer']);
+  assert.deepEqual([closed.answered, closed.reason], [true, 'connection closed without a response']);
 });
 
 test('connections do not outlive the attempt', async (t) => {

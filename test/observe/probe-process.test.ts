@@ -47,7 +47,7 @@ test('exec: masks a printed secret, even in truncated output', async (t) => {
 });
 
 test('exec: no output, or only on standard error', async (t) => {
-  assert.match((await plugin(t, 'exit 0')).reason, /^answered in /);
+  assert.match((await plugin(t, 'exit 0')).reason, /^responded in /);
   assert.equal((await plugin(t, 'exit 2')).reason, 'exit 2');
   const broken = await plugin(t, 'echo broken >&2; exit 3');
   assert.deepEqual([broken.ok, broken.unknown, broken.reason], [false, true, 'exit 3: broken']);
@@ -57,7 +57,10 @@ test('exec: no output, or only on standard error', async (t) => {
 test('exec: a plugin that hangs, is killed or does not exist', async (t) => {
   const { dir, file } = script(t, 'check', 'echo $$ >"${0%/*}/pid"; exec sleep 60');
   const hanging = await probe({ kind: 'exec', path: file, args: [] }, { timeoutMs: 300 });
-  assert.deepEqual([hanging.ok, hanging.answered, hanging.reason], [false, false, 'no answer within 300 ms']);
+  assert.deepEqual(
+    [hanging.ok, hanging.answered, hanging.reason],
+    [false, false, 'no response within 300 ms'],
+  );
   const pid = Number(readFileSync(join(dir, 'pid'), 'utf8'));
   await eventually('the plugin is gone', () => !lives(pid));
   assert.equal((await plugin(t, 'kill -KILL $$')).reason, 'killed by SIGKILL');
@@ -75,9 +78,9 @@ function ping(t: TestContext, body: string, more: { host?: string; timeoutMs?: n
 test('ping: reports the latency from the reply', async (t) => {
   const iputils = await ping(t, 'echo "64 bytes from 10.0.0.1: icmp_seq=1 ttl=64 time=0.345 ms"');
   assert.deepEqual([iputils.ok, iputils.answered, iputils.latencyMs], [true, true, 0.345]);
-  assert.equal(iputils.reason, 'answered in less than 1 ms');
+  assert.equal(iputils.reason, 'responded in less than 1 ms');
   const busybox = await ping(t, 'echo "64 bytes from 10.0.0.1: seq=0 ttl=64 time=12.345 ms"');
-  assert.deepEqual([busybox.latencyMs, busybox.reason], [12.345, 'answered in 12 ms']);
+  assert.deepEqual([busybox.latencyMs, busybox.reason], [12.345, 'responded in 12 ms']);
 });
 
 test('ping: gets only an address, so a name is resolved first', async (t) => {
@@ -92,7 +95,7 @@ test('ping: gets only an address, so a name is resolved first', async (t) => {
 test('ping: no reply', async (t) => {
   const lost = await ping(t, 'echo "1 packets transmitted, 0 received, 100% packet loss"; exit 1');
   assert.deepEqual([lost.ok, lost.answered, lost.latencyMs], [false, false, null]);
-  assert.equal(lost.reason, 'no answer within 1.5 s');
+  assert.equal(lost.reason, 'no response within 1.5 s');
   for (const [output, reason] of [
     ['From 10.0.0.9 icmp_seq=1 Destination Host Unreachable', 'no route to host'],
     ['ping: connect: Network is unreachable', 'network unreachable'],
@@ -109,7 +112,7 @@ test('ping: a hanging process is killed at the deadline, with its children', asy
   const start = performance.now();
   const result = await probe({ kind: 'ping', host: '10.0.0.1' }, { path, timeoutMs: 400 });
   assert.ok(performance.now() - start < 900);
-  assert.deepEqual([result.ok, result.reason], [false, 'no answer within 400 ms']);
+  assert.deepEqual([result.ok, result.reason], [false, 'no response within 400 ms']);
   assert.equal(existsSync(join(dir, 'pid')), true);
   const pid = Number(readFileSync(join(dir, 'pid'), 'utf8'));
   await eventually('ping is gone', () => !lives(pid));

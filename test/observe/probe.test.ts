@@ -15,7 +15,7 @@ test('tcp: an accepted connection is ok', async (t) => {
   const result = await probe({ kind: 'tcp', host: '127.0.0.1', port });
   assert.equal(result.ok, true);
   assert.equal(result.answered, true);
-  assert.match(result.reason, /^answered in (\d+|less than 1) ms$/);
+  assert.match(result.reason, /^responded in (\d+|less than 1) ms$/);
   assert.equal(typeof result.latencyMs, 'number');
   assert.deepEqual([result.probe, result.attempts], ['the probe', 1]);
 });
@@ -85,7 +85,7 @@ test('the attempts end with the first success; a sign of life in any of them cou
   connections = 0;
   const failed = await ask(2);
   assert.deepEqual([failed.ok, failed.answered, failed.latencyMs], [false, true, null]);
-  assert.equal(failed.reason, 'connected, but no answer within 150 ms');
+  assert.equal(failed.reason, 'connected, but no response within 150 ms');
 });
 
 test('pauses 200 ms between attempts, none after the last', async () => {
@@ -138,7 +138,7 @@ test('an unresponsive address times out without a sign of life', async (t) => {
   const start = performance.now();
   const result = await probe({ kind: 'tcp', host: '127.0.0.1', port }, { timeoutMs: 300 });
   assert.deepEqual([result.ok, result.answered, result.latencyMs], [false, false, null]);
-  assert.equal(result.reason, 'no answer within 300 ms');
+  assert.equal(result.reason, 'no response within 300 ms');
   assert.ok(performance.now() - start < 900);
 });
 
@@ -146,8 +146,8 @@ test('network and local errors are not a sign of life', () => {
   for (const [code, reason] of [
     ['EHOSTUNREACH', 'no route to host'],
     ['ENETUNREACH', 'network unreachable'],
-    ['EMFILE', 'too many open files on this machine'],
-    ['EPERM', 'forbidden by a firewall on this machine'],
+    ['EMFILE', 'too many open files on this host'],
+    ['EPERM', 'blocked by a firewall on this host'],
   ] as const) {
     const failure = connectionFailure(Object.assign(new Error('x'), { code }), '10.0.0.1');
     assert.deepEqual([failure.message, failure.alive], [reason, false]);

@@ -111,7 +111,7 @@ test('hanging probes do not delay the others beyond their own timeout', async (t
   assert.equal(finished[0], 'good');
   assert.equal(results.get('good')?.[0]?.ok, true);
   assert.equal(
-    results.get('silent')?.filter((each) => each.reason.includes('no answer within 1 s')).length,
+    results.get('silent')?.filter((each) => each.reason.includes('no response within 1 s')).length,
     39,
   );
   // If they ran one after the other, they would take 39 s.

@@ -17,14 +17,14 @@ async function asked(stateOf?: () => Promise<string>, timeoutMs = 10_000): Promi
 
 test('a VM whose QEMU exists without a working system does not count as running', async () => {
   for (const [state, said] of [
-    ['running', 'runs: it runs'],
-    ['suspended', 'runs: it runs'],
-    ['stopped', 'does not run: it is stopped'],
-    ['paused', 'does not run: it is paused'],
-    ['prelaunch', 'does not run: its QEMU has been started without its system, as for a backup'],
-    ['io-error', 'does not run: it stands still, since its disk is full or gone'],
-    ['save-vm', 'unknown: it is save-vm'],
-    ['finish-migrate', 'unknown: it is finish-migrate'],
+    ['running', 'runs: running'],
+    ['suspended', 'runs: running'],
+    ['stopped', 'does not run: the guest is stopped'],
+    ['paused', 'does not run: the guest is paused'],
+    ['prelaunch', 'does not run: QEMU is running but the VM has not booted (prelaunch, as during a backup)'],
+    ['io-error', 'does not run: the VM is frozen by an I/O error (disk full or missing)'],
+    ['save-vm', 'unknown: the guest is save-vm'],
+    ['finish-migrate', 'unknown: the guest is finish-migrate'],
   ] as const)
     assert.equal(await asked(() => Promise.resolve(state)), said);
 });
@@ -35,8 +35,8 @@ test('the result is unknown if the node does not respond or refuses the request'
     await asked(() => Promise.reject(new RequestError('no route', refusal))),
     /^unknown: no route/,
   );
-  assert.match(await asked(() => new Promise(() => undefined), 20), /^unknown: no node has said/);
-  assert.match(await asked(), /^unknown: no cluster can be asked/);
+  assert.match(await asked(() => new Promise(() => undefined), 20), /^unknown: no node reported/);
+  assert.match(await asked(), /^unknown: no cluster API is available/);
   assert.match(
     await asked(() => Promise.reject(new FailedError('there is no guest 201'))),
     /there is no guest 201/,

@@ -109,6 +109,6 @@ test('no more requests are sent after the session ends', async () => {
   const ask = (signal: AbortSignal): Promise<boolean> => clock.sleep(3_000, signal).then(() => false);
   const asked = silences.apis.ask('home/pve1', ask);
   silences.close();
-  await assert.rejects(clock.run(asked), /nobody listens/);
+  await assert.rejects(clock.run(asked), /the timeout cache is closed/);
   assert.equal(node.asked, 0);
 });

@@ -26,20 +26,20 @@ const SAID: readonly (readonly [string | null, boolean, boolean | undefined, Reg
     'VAR home ups.status "OB CAL DISCHRG"\n',
     true,
     undefined,
-    /^on mains, testing its battery \(OB CAL DISCHRG\)$/,
+    /^on mains, battery test in progress \(OB CAL DISCHRG\)$/,
   ],
   ['VAR home ups.status "CAL OB LB FSD"\n', true, true, /^on battery/],
   // The server runs, but has lost its UPS.
-  ['ERR DATA-STALE\n', true, undefined, /^not heard by its NUT server \(ERR DATA-STALE\)$/],
+  ['ERR DATA-STALE\n', true, undefined, /^the NUT server has no contact with the UPS \(ERR DATA-STALE\)$/],
   [
     'ERR DRIVER-NOT-CONNECTED\n',
     true,
     undefined,
-    /^not heard by its NUT server \(ERR DRIVER-NOT-CONNECTED\)$/,
+    /^the NUT server has no contact with the UPS \(ERR DRIVER-NOT-CONNECTED\)$/,
   ],
-  ['ERR UNKNOWN-UPS\n', false, undefined, /^the NUT server says ERR UNKNOWN-UPS$/],
-  ['x'.repeat(5000), false, undefined, /^the NUT server says x+/],
-  [null, false, undefined, /has hung up/],
+  ['ERR UNKNOWN-UPS\n', false, undefined, /^unexpected response from the NUT server: ERR UNKNOWN-UPS$/],
+  ['x'.repeat(5000), false, undefined, /^unexpected response from the NUT server: x+/],
+  [null, false, undefined, /closed the connection/],
 ];
 for (const [answer, ok, onBattery, reason] of SAID)
   test(`parses the response ${(answer ?? 'nothing').slice(0, 40).trim()}`, async (t) => {

@@ -160,7 +160,7 @@ test('rule 8, success means passing checks: a copy that another host has superse
   await bench.clock.advance(3 * 60 * MINUTE);
   bench.pve.edit(1_000_101, { tags: 'proxwarden;proxwarden-retired' });
   const { text } = await goOn();
-  assert.match(text, /not the current copy any more: its onboot stays/);
-  assert.match(text, /not the current copy any more: they are not run/);
+  assert.match(text, /no longer the current copy, so onboot was not changed/);
+  assert.match(text, /no longer the current copy, so the hooks were not run/);
   assert.deepEqual([bench.execs, bench.pve.config(1_000_101).onboot], [[], false]);
 });

@@ -154,7 +154,7 @@ test('rule 5, limited damage: concurrent runs share the hourly limit', async (t)
     return { exitCode: 0, stdout: '', stderr: '' };
   };
   const { outcome } = await bench.act();
-  assert.match(outcome.text, /1 failover within the hour, the limit is 1/);
+  assert.match(outcome.text, /1 failover in the last hour \(limit 1\)/);
   assert.deepEqual(bench.pve.copies(), []);
 });
 
@@ -250,7 +250,7 @@ test('rule 5, limited damage: an unresponsive node that a quorate view reports o
   const w = world().dies('pve1').plug('pve1');
   assert.equal(whyNotFence(w, w.view, 'pve1'), null);
   w.node('pve1').online = true;
-  assert.match(whyNotFence(w, w.view, 'pve1') ?? '', /no node with quorum calls/);
+  assert.match(whyNotFence(w, w.view, 'pve1') ?? '', /no node with quorum reports pve1 as offline/);
 });
 
 for (const [what, isDead] of [
@@ -275,7 +275,7 @@ for (const [what, isDead] of [
     bench.pve.kill('pve3');
     await bench.clock.advance(20_000);
     const starts = step(bench, context, start);
-    if (isDead) await assert.rejects(starts, /perhaps the wrong plug/);
+    if (isDead) await assert.rejects(starts, /possibly the wrong plug/);
     else await starts;
     assert.deepEqual(bench.pve.copies(), isDead ? [] : ['pve2/1000101']);
   });

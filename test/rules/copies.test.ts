@@ -74,7 +74,7 @@ test('rule 1, no split-brain: an original on a failed node blocks the start unti
       );
     }
     if (guarded) await step(bench, context, start);
-    else await assert.rejects(step(bench, context, start), /guard .* is not in place/);
+    else await assert.rejects(step(bench, context, start), /autostart block .* is not in place/);
     assert.deepEqual(bench.pve.copies(), guarded ? ['pve2/1000101'] : []);
   }
 });
@@ -91,7 +91,7 @@ test('rule 1, no split-brain: reads that are stale before the call are repeated'
     Object.assign(bench.clock, { now: () => later });
     return bench.pve.startByHand(101);
   };
-  await assert.rejects(step(bench, context, start), /CT 101 is running there/);
+  await assert.rejects(step(bench, context, start), /CT 101 is running/);
   assert.ok(slept);
   assert.ok(!bench.pve.writes.some((w) => w.startsWith('vzstart')));
 });
@@ -131,7 +131,10 @@ test('rule 1, no split-brain: not started if a hanging disk makes the proof stal
       Object.assign(bench.clock, { now: () => later });
     },
   };
-  await assert.rejects(step(bench, { ...context, operations }, start), /the proof has grown old/);
+  await assert.rejects(
+    step(bench, { ...context, operations }, start),
+    /the proof .* expired before the start was requested/,
+  );
   assert.ok(!bench.pve.writes.some((w) => w.startsWith('vzstart')));
 });
 
@@ -160,7 +163,7 @@ test('rule 1, no split-brain: not started if another guest responds on the node 
         ? Promise.resolve(probeOf('ok', label))
         : bench.context.runtime.probe(spec, signal),
   };
-  await assert.rejects(step(bench, { ...context, runtime }, start), /db on it answers/);
+  await assert.rejects(step(bench, { ...context, runtime }, start), /its guest db responds/);
   await step(bench, context, start);
 });
 
@@ -234,7 +237,7 @@ test('rule 2, no deletion of unique data: our own copy is deleted if it is stopp
   const started = stoppedOriginal(t);
   const its = await restored(started);
   await started.run(started.pve.startByHand(1_000_101));
-  await assert.rejects(step(started, its, destroy), /is running: it is not destroyed/);
+  await assert.rejects(step(started, its, destroy), /is kept because its status is running/);
   const bench = stoppedOriginal(t);
   await step(bench, await restored(bench), destroy);
   assert.ok(!bench.pve.vmids().includes(1_000_101));

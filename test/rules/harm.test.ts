@@ -33,7 +33,7 @@ const MOVE = ['cron', 'always /status.start/ answers 500 no', 'run failover web 
 
 test('rule 11, nothing that works is harmed: the checker notices a guest that a move left stopped', async (t) => {
   const stage = await told(t, MOVE);
-  assert.throws(() => stage.rules.harm(), /11: web does not run any more since guest 101 on pve1 was left/);
+  assert.throws(() => stage.rules.harm(), /11: web has been down since guest 101 on pve1 stopped/);
 });
 
 test('rule 11, nothing that works is harmed: a later run starts a guest that the rollback could not start', async (t) => {
@@ -58,9 +58,13 @@ const MEANWHILE: readonly (readonly [string, (bench: ActBench) => unknown, RegEx
   [
     'it could not be started again',
     ({ pve }) => pve.admin('POST', '/cluster/ha/resources', { sid: 'ct:101', state: 'started' }),
-    /not stopped, because it could not be started again/,
+    /not stopped,? because it would not be allowed to start again/,
   ],
-  ['its target has failed', ({ pve }) => pve.kill('pve2'), /not stopped, because pve2.* does not answer/],
+  [
+    'its target has failed',
+    ({ pve }) => pve.kill('pve2'),
+    /not stopped, because the target node pve2 no longer responds/,
+  ],
 ];
 for (const [what, happens, why] of MEANWHILE)
   test(`rule 11, nothing that works is harmed: a move does not stop the guest if ${what}`, async (t) => {

@@ -49,7 +49,7 @@ test(`${RULE}: a rollback that waits for an operator names its commands in the g
 });
 
 test(`${RULE}: the checker notices a guest that is down without an alert`, async () => {
-  await assert.rejects(recover(['stop 101 by hand']), /12: web is down, and no alert says so/);
+  await assert.rejects(recover(['stop 101 by hand']), /12: web is down, but no alert reports it/);
 });
 
 test(`${RULE}: the checker notices advice that does not bring the guest back`, async () => {

@@ -129,7 +129,12 @@ test('start times of containers and VMs are not used for each other', () => {
   assert.equal(createEstimator([dns, desk]).verify('web'), 3_000);
   assert.equal(createEstimator([dns]).verify('home', 'qemu'), null);
   const silent = started('old', 'qemu', 10_000);
-  for (const step of silent.steps) step.note = `VM 202 runs on pve2 and stays up; ${STATUS_ONLY_TEXT}`;
+  // A journal of the last release has no `result`, only this note.
+  for (const step of silent.steps)
+    step.note =
+      'VM 202 runs on pve2 and stays up; only that it runs is checked, not that its service answers';
+  assert.equal(createEstimator([desk, silent]).verify('home', 'qemu'), 90_000, 'by the legacy note');
+  for (const step of silent.steps) Object.assign(step, { note: STATUS_ONLY_TEXT, result: 'only-runs' });
   assert.equal(createEstimator([desk, silent]).verify('home', 'qemu'), 90_000, 'its service was not checked');
   assert.equal(createEstimator([dns]).wayBack(machine, 1_000 * MB)?.answers, false);
 });
@@ -181,15 +186,15 @@ test('the estimate for a standby includes no restore, whatever its size', () => 
   const standby = { vmid: 999_100_101, node: 'pve2', volid: 'nas:backup/x.tar.zst' };
   const way = createEstimator([restored('dns', 1)]).wayBack({ ...ACTION, standby }, 100_000 * MB);
   assert.equal(way?.restoreMs, 0);
-  assert.equal(recoveryEstimateText(way.answerMs, way), 'up again in about 5 s');
+  assert.equal(recoveryEstimateText(way.answerMs, way), 'running again in about 5 s');
 });
 
 test('the displayed estimate is rounded up to a realistic precision', () => {
   const said = (ms: number): string => recoveryEstimateText(ms, { answers: true });
-  assert.equal(said(100), 'back in about 5 s');
-  assert.equal(said(87_000), 'back in about 1 min 30 s');
-  assert.equal(said(3_000_001), 'back in about 51 min');
-  assert.equal(recoveryEstimateText(41_000, { answers: false }), 'up again in about 45 s');
+  assert.equal(said(100), 'back online in about 5 s');
+  assert.equal(said(87_000), 'back online in about 1 min 30 s');
+  assert.equal(said(3_000_001), 'back online in about 51 min');
+  assert.equal(recoveryEstimateText(41_000, { answers: false }), 'running again in about 45 s');
 });
 
 test('a journal shows the estimated time only while some of it remains', () => {
@@ -197,7 +202,7 @@ test('a journal shows the estimated time only while some of it remains', () => {
   assert.equal(startedText(op), op.reason);
   assert.equal(remainingText(op, op.createdAt), '');
   op.data.expected = { ms: 60_000, answers: true };
-  assert.equal(startedText(op), `${op.reason}; back in about 1 min`);
-  assert.equal(remainingText(op, op.createdAt + 30_000), ', back in about 30 s');
+  assert.equal(startedText(op), `${op.reason}; back online in about 1 min`);
+  assert.equal(remainingText(op, op.createdAt + 30_000), ', back online in about 30 s');
   assert.equal(remainingText(op, op.createdAt + 60_000), '');
 });
