@@ -187,8 +187,10 @@ function whyPeerMayHaveRun(
   const gap = maxPollGapMs(inventory, cluster);
   if (otherOff.at <= now + MAX_CLOCK_SKEW_MS && now - otherOff.at <= gap) return null;
   const poll = { now, power, hasQuorum: false, gapMs: gap, upMs: machine.upMs, nodeUpMs };
-  return trackPeerOff(otherOff, poll)?.at === now
-    ? `after a power outage, the next run must read the plug of ${other} again`
+  if (trackPeerOff(otherOff, poll)?.at === now)
+    return `after a power outage, the next run must read the plug of ${other} again`;
+  return otherOff.at > now
+    ? `the clock was set back since the plug of ${other} was last read`
     : `the plug of ${other} was last read ${formatAgo(otherOff.at, now)}`;
 }
 

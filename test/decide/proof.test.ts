@@ -57,7 +57,7 @@ const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
   [
     'its config was moved away, and it has no interface',
     2,
-    /moved away from pve1 \(pve2\/101@1 now has its vmid\), and the netstat of pve1 shows no interface/,
+    /moved away from pve1 \(the copy on pve2 now has its vmid\), and the netstat of pve1 shows no interface/,
     world().but((w) => {
       w.view.guests = [];
       w.view.details = [];

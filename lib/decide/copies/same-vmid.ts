@@ -5,7 +5,7 @@
 import { guestLabel, isHaSidOf } from '../../model/cluster/guest-kind.ts';
 import type { Cluster, ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
-import { copyKey, parseCopyKey } from './names.ts';
+import { parseCopyKey } from './names.ts';
 import { lineageMatchesGuest } from '../../model/copies/lineage.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { Gate, Copy } from '../../model/decision.ts';
@@ -16,7 +16,7 @@ import { fail, pass } from '../gate.ts';
 export const RETIRED_CONFIG_DIRECTORY = 'proxwarden/retired';
 
 /**
- * The copy that has taken over this copy's vmid, according to its lineage line. The old copy's config has then been
+ * Names the copy that has taken over this copy's vmid, according to its lineage line. The old config has then been
  * moved aside.
  */
 export function copyThatTookVmid(
@@ -34,7 +34,7 @@ export function copyThatTookVmid(
       (before.cluster ?? view.cluster) === view.cluster
     );
   });
-  return copy === undefined ? null : copyKey({ node: copy.node, vmid, epoch: copy.line.epoch });
+  return copy === undefined ? null : `the copy on ${copy.node}`;
 }
 
 export interface ConfigMoveInput {

@@ -107,7 +107,8 @@ function whyConfigsOutdated(
   if (Math.abs(bootedAt - booted) > SAME_BOOT_MS) return `${node} has rebooted since it last had quorum`;
   // During a gap between runs, the peer may have continued alone.
   const age = now - last.at;
-  return age > maxPollGapMs(inventory, cluster) || age < -MAX_CLOCK_SKEW_MS
+  if (age < -MAX_CLOCK_SKEW_MS) return `the clock was set back since ProxWarden last saw ${node} with quorum`;
+  return age > maxPollGapMs(inventory, cluster)
     ? `ProxWarden last saw ${node} with quorum ${formatAgo(last.at, now)}`
     : null;
 }
