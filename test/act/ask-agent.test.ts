@@ -136,9 +136,9 @@ test(
 
 test('a missing or minimal program does not count as a failed check', without, async (t) => {
   const closed = await closedPort();
-  assert.deepEqual(await ask(t, port(closed), []), { unable: 'its system has neither curl nor nc' });
+  assert.deepEqual(await ask(t, port(closed), []), { unable: 'the guest has neither curl nor nc' });
   const small = await ask(t, page(`http://127.0.0.1:${closed}/`), ['wget without options']);
-  assert.deepEqual(small, { unable: 'its system has neither curl nor wget' });
+  assert.deepEqual(small, { unable: 'the guest has neither curl nor wget' });
 });
 
 for (const program of ['curl', 'wget', 'busybox wget'] as const)

@@ -104,7 +104,7 @@ describe('a test restore of a container', { skip: SKIP }, () => {
     assert.equal(ask({ ...dns, name: 'other.example' }).flaw, 'NXDOMAIN');
   });
   test('is not checked while on a bridge, and other containers are never checked', () => {
-    assert.match(ask(http('/'), { bridged: 'yes' }).said, /is on a bridge\nproxwarden: not begun/);
-    assert.match(ask(http('/'), { vmid: 101 }).said, /CT 101 is no test copy\nproxwarden: not begun/);
+    assert.match(ask(http('/'), { bridged: 'yes' }).said, /is attached to a bridge\nproxwarden: not begun/);
+    assert.match(ask(http('/'), { vmid: 101 }).said, /CT 101 is not a test copy\nproxwarden: not begun/);
   });
 });

@@ -136,7 +136,7 @@ describe('a test restore of a VM', { skip: SKIP }, () => {
       assert.equal(isolatedCheckFailure({ spec: body }, first), null, said);
       assert.equal(isolatedCheckFailure({ spec: body }, second), null, said);
       assert.equal(monitor, `pvesh create /nodes/${node}/qemu/${VMID}/monitor --command set_link net0 on\n`);
-      assert.equal(running, `VM ${VMID} still runs on ${node}`);
+      assert.equal(running, `VM ${VMID} is still running on ${node}`);
       assert.equal(gone, '');
       assert.doesNotMatch(rest, /pw/);
       assert.match(rest, /^original|guest/m);
@@ -145,11 +145,11 @@ describe('a test restore of a VM', { skip: SKIP }, () => {
   test('reports a monitor failure as such on every attempt', () => {
     const { outputs, said } = play('deaf');
     for (const output of outputs.slice(0, 2))
-      assert.match(output, /^the link of tap999000201i0 can't be put on: ERROR: VM .* got timeout$/, said);
+      assert.match(output, /^cannot bring up the link of tap999000201i0: ERROR: VM .* got timeout$/, said);
   });
 
   test('is the only kind of VM that is checked', () => {
-    assert.match(play('static', [IP], 201).said, /VM 201 is no test copy\nproxwarden: not begun/);
+    assert.match(play('static', [IP], 201).said, /VM 201 is not a test copy\nproxwarden: not begun/);
   });
   test('is checked from an address that lies in every possible subnet of the copy', () => {
     const all = Array.from({ length: 256 }, (_, last) => adjacentAddress(`10.0.0.${last}`));

@@ -40,7 +40,7 @@ test('chooses the backup mode by the storages of the volumes, reports it, and wr
   const dump = t.mock.method(b.api, 'vzdump');
   assert.match(
     await b.run(describeBackup(b.context, b.guest)),
-    /^would back up dns \(CT 101 on pve1\) to nas; mode suspend, /,
+    /^would back up dns \(CT 101 on pve1\) to nas; using suspend mode /,
   );
   assert.equal(dump.mock.callCount(), 0);
   await b.run(backUpNow(b.context, b.guest));
@@ -48,7 +48,7 @@ test('chooses the backup mode by the storages of the volumes, reports it, and wr
   assert.equal(request?.mode, 'suspend');
   assert.equal(request?.prune, false);
   assert.deepEqual(parseBackupNotes(request?.notes ?? ''), { container: 'dns', epoch: 0 });
-  assert.match(told(b), /rootfs on local \(dir\) has no snapshots/);
+  assert.match(told(b), /rootfs on local \(dir\) does not support snapshots/);
 });
 
 test('an explicit mode wins, and unreadable storages leave the choice to Proxmox VE', async (t) => {
@@ -74,13 +74,13 @@ test('lets Proxmox VE prune a storage at its retention limit, and reports that',
     dump.mock.calls.map((call) => call.arguments[1].prune),
     [false, true],
   );
-  assert.match(told(b), /nas holds as many backups of CT 101 as its retention keeps/);
+  assert.match(told(b), /nas has reached its retention limit for CT 101/);
 });
 
 test('rejects a missing or incomplete backup although its task succeeded', async (t) => {
   for (const [change, why] of [
-    [() => [], /is not on nas, although its vzdump ended well/],
-    [(all) => all.map((one) => ({ ...one, unfinished: 'cut' })), /is not whole, although .*: cut/],
+    [() => [], /is not on nas, although vzdump succeeded/],
+    [(all) => all.map((one) => ({ ...one, unfinished: 'cut' })), /is incomplete, although .*: cut/],
   ] as readonly (readonly [(all: BackupView[]) => BackupView[], RegExp])[]) {
     const b = await looked(t);
     const api = b.api;
@@ -164,7 +164,7 @@ test('prune keeps a backup that was protected after the decision, and deletes th
   };
   const { removed, failures } = await pruned(b);
   assert.deepEqual(removed, [volid(30)]);
-  assert.deepEqual(failures, [`${volid(20)}: it has been protected meanwhile`]);
+  assert.deepEqual(failures, [`${volid(20)}: the backup is now protected`]);
   assert.equal(b.context.operations.list().operations.at(-1)?.status, 'failed');
 });
 

@@ -103,7 +103,7 @@ test('reports once what a queued guest is waiting for', async (t) => {
   const { bench, decisions, carry, notes } = batch(t);
   await bench.run(executeDecisions(bench.context, decisions, carry));
   assert.deepEqual(notes(), [
-    'e: waits for its turn: a, c are next on pve2, the limit is 1 (limits.restoresPerNode); it begins when that is over',
+    'e: queued (a, c are next on pve2, and the limit is 1 (limits.restoresPerNode)); starting when a slot is free',
   ]);
 });
 
@@ -113,7 +113,7 @@ test('hands over only as many operations as the limits allow, and leaves the res
   await bench.run(executeDecisions(bench.context, decisions, (op) => void handed.push(op.container)));
   assert.deepEqual(handed, ['a', 'b', 'c', 'd'], 'per slot, one restoring and one queued');
   assert.equal(bench.context.operations.list().operations.length, 4);
-  assert.equal(notes().filter((n) => n.endsWith('the next run goes on')).length, 1);
+  assert.equal(notes().filter((n) => n.endsWith('the next run retries')).length, 1);
 });
 
 test('operations of another process count toward the limits', async (t) => {
@@ -147,7 +147,7 @@ test('operations of another process count toward the limits', async (t) => {
   );
   assert.match(
     notes()[0] ?? '',
-    /^e: waits for its turn: a is being restored on pve2 and c is next, the limit is 1/,
+    /^e: queued \(a is being restored on pve2 and c is next, and the limit is 1/,
   );
 });
 
@@ -184,14 +184,17 @@ test('operations get a restore slot one at a time, in the order in which they st
   await bench.run(take(a));
   assert.deepEqual([a.data.turn, c.data.turn], [true, false]);
   // No process executes a any more, so it would never end.
-  await assert.rejects(bench.run(waiting), /a is being restored on pve2.*nobody goes on with it in this run/);
+  await assert.rejects(
+    bench.run(waiting),
+    /a is being restored on pve2.*this run does not resume that operation/,
+  );
   assert.equal(bench.context.operations.load(c.id).data.turn, false);
 });
 
 test('a pause cancels operations that wait for a restore slot', async (t) => {
   const { bench, decisions, carry } = batch(t);
   const acting = executeDecisions(bench.context, decisions.slice(0, 3), carry);
-  const expected = assert.rejects(acting, /ended before anything was restored: paused by anna/);
+  const expected = assert.rejects(acting, /paused by anna.*; nothing was restored/);
   await bench.clock.advance(20_000);
   const brake = { by: 'anna', since: bench.clock.now(), until: null, reason: '' };
   await bench.run(bench.context.state.update((s) => void (s.paused = brake)));

@@ -60,7 +60,7 @@ test('an interrupted backup stops its task, and waits for it to end', async (t) 
   assert.match(error.message, /was interrupted; the vzdump of CT 101 on pve1 was stopped$/);
   assert.equal(op.status, 'cancelled');
   assert.deepEqual(bench.pve.writes, ['vzdump pve1/101', 'stop task vzdump']);
-  assert.match(told(bench), /is being stopped; Ctrl-C once more leaves it running/);
+  assert.match(told(bench), /stopping the vzdump .*; press Ctrl-C again to leave it running/);
   assert.equal(bench.pve.status().backups.length, 1, 'no archive is left behind');
 });
 
@@ -91,7 +91,7 @@ test('an interrupted backup reports a lock that its task left behind', async (t)
   assert.ok(error instanceof FailedError);
   assert.match(
     error.message,
-    /was stopped, and CT 101 is still locked \(backup\): `pct unlock 101` on pve1$/,
+    /was stopped, and CT 101 is still locked \(backup\); run `pct unlock 101` on pve1$/,
   );
 });
 
@@ -101,10 +101,10 @@ test('a backup task that cannot be stopped continues, and the next run waits for
   api.stopTask = () => Promise.reject(new PveError('no such right', { outcome: 'refused', status: 403 }));
   const { error, op } = await interrupted(bench, backUp(bench));
   assert.ok(error instanceof FailedError);
-  assert.match(error.message, /was interrupted; the vzdump of CT 101 on pve1 goes on$/);
+  assert.match(error.message, /was interrupted; the vzdump of CT 101 on pve1 is still running$/);
   assert.match(
     error.hint ?? '',
-    /waits for its end; to stop it: `pvesh delete \/nodes\/pve1\/tasks\/UPID:pve1:/,
+    /waits for the task to finish; to stop it, run `pvesh delete \/nodes\/pve1\/tasks\/UPID:pve1:/,
   );
   assert.equal(op.status, 'running');
   const after = await resumed(bench, op);
@@ -117,7 +117,7 @@ test('an interrupted backup in stop mode continues, so that vzdump restarts the 
   const bench = await looked(t, { backup: { mode: 'stop' } });
   const { error, op } = await interrupted(bench, backUp(bench));
   assert.ok(error instanceof FailedError);
-  assert.match(error.message, /goes on$/);
+  assert.match(error.message, /is still running$/);
   assert.equal(op.status, 'running');
   assert.deepEqual(bench.pve.writes, ['vzdump pve1/101']);
 });
@@ -136,7 +136,7 @@ test('an interrupted restore continues, and the next run records its result', as
     }),
   );
   assert.ok(error instanceof FailedError);
-  assert.match(error.message, /the vzrestore of CT 901 on pve2 goes on$/);
+  assert.match(error.message, /the vzrestore of CT 901 on pve2 is still running$/);
   assert.equal(op.status, 'running');
   const after = await resumed(bench, op);
   assert.equal(after.status, 'done');
@@ -152,7 +152,10 @@ test('a backup is canceled if it is interrupted before its request arrives', asy
     throw new PveError('given up', { outcome: 'unknown' });
   };
   const context = { ...bench.context, signal: controller.signal };
-  await assert.rejects(bench.run(backUpNow(context, bench.guest)), /was interrupted; nothing of it goes on$/);
+  await assert.rejects(
+    bench.run(backUpNow(context, bench.guest)),
+    /was interrupted; none of its tasks is running$/,
+  );
   const [op] = bench.context.operations.list().operations;
   assert.equal(op?.status, 'cancelled');
 });

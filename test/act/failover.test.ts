@@ -118,7 +118,7 @@ test('a rollback restarts the source, and restores its onboot, tags and notes', 
   assert.equal(onboot, true);
   assert.deepEqual(tags, []);
   assert.doesNotMatch(description, /must not be started/);
-  assert.match(outcome.text, /local had only 0 B free.*CT 101 runs on pve1 again/);
+  assert.match(outcome.text, /local had only 0 B free.*CT 101 is running on pve1 again/);
   const record = bench.context.state.read().containers['dns'];
   assert.equal(record?.error, null, 'no action is required');
   assert.equal(record.undone?.times, 1);
@@ -169,7 +169,10 @@ test('rechecks the next target node, because a guest of the same keepApart group
   await bench.look();
   const { outcome } = await bench.act(PLANNED);
   assert.equal(outcome.status, 'cancelled');
-  assert.match(outcome.text, /pve3 can't take it any more: web is going there, and they are kept apart/);
+  assert.match(
+    outcome.text,
+    /pve3 is no longer a suitable target: web is moving to this node, and the guests must be kept apart/,
+  );
   assert.deepEqual(bench.pve.copies(), ['pve1/101'], 'the source is started again');
 });
 
@@ -291,7 +294,7 @@ test('a retired copy keeps its lineage line, and is still recognized as a copy',
   assert.equal(decision.action?.epoch, 3);
   await bench.run(bench.pve.startByHand(1_000_101));
   const blocked = await bench.decide(PLANNED);
-  assert.match(blocked.why, /CT 1000101 is running there/);
+  assert.match(blocked.why, /CT 1000101 on pve2 is not proven to be off.*CT 1000101 is running/);
 });
 
 /** `dns` was moved to pve2 and its original was retired. Now pve1 has failed, and there is no autostart block. */
@@ -393,7 +396,7 @@ test('a failing hook cancels the failover before anything is changed', async (t)
   await bench.look();
   const { outcome } = await bench.act(PLANNED);
   assert.equal(outcome.status, 'cancelled');
-  assert.match(outcome.text, /hook \/hooks\/notify ended with 3: not now/);
+  assert.match(outcome.text, /hook \/hooks\/notify exited with code 3: not now/);
   assert.deepEqual(bench.pve.writes, []);
 });
 
@@ -409,7 +412,7 @@ test('cancels a failover without changes if its plan is no longer valid', async 
   await bench.run(bench.pve.task('DELETE', `/nodes/pve2/storage/nas/content/${BACKUP}`));
   const outcome = await bench.run(executeOperation(bench.context, op));
   assert.equal(outcome.status, 'cancelled');
-  assert.match(outcome.text, /things have changed/);
+  assert.match(outcome.text, /the plan is out of date/);
   assert.deepEqual(bench.pve.writes, []);
 });
 
@@ -427,7 +430,7 @@ test('reverts the live mark and keeps the generation if the original starts just
   };
   const { op, outcome } = await bench.act(PLANNED);
   assert.equal(outcome.status, 'cancelled', outcome.text);
-  assert.match(outcome.text, /CT 1000101 on pve2 is not started/);
+  assert.match(outcome.text, /refusing to start CT 1000101 on pve2/);
   assert.deepEqual(bench.pve.copies(), ['pve1/101']);
   assert.deepEqual(bench.pve.violations, []);
   assert.equal(bench.pve.vmids().includes(1_000_101), false, 'the unstarted copy is deleted');
@@ -480,7 +483,7 @@ test('leaves alone the restore of another host with the same token, found after 
   };
   const { outcome } = await bench.act();
   assert.equal(outcome.status, 'cancelled', outcome.text);
-  assert.match(outcome.text, /another runner is at it: op-of-another has made CT 1000101/);
+  assert.match(outcome.text, /another ProxWarden host has already created CT 1000101 .*op-of-another/);
   assert.equal(parseLineage(bench.pve.config(1_000_101).description)?.operation, 'op-of-another');
   assert.deepEqual(bench.pve.violations, []);
 });
@@ -491,7 +494,7 @@ test('a planned move of a stopped guest restores a stopped copy, which becomes t
   await bench.look();
   const { op, outcome } = await bench.act(PLANNED);
   assert.equal(outcome.status, 'done', outcome.text);
-  assert.match(outcome.text, /^dns is on pve2 as CT 1000101, stopped as it was$/);
+  assert.match(outcome.text, /^dns is on pve2 as CT 1000101, stopped as before$/);
   assert.deepEqual(
     bench.pve.writes.filter((w) => /^vz(start|stop|shutdown)/.test(w)),
     [],
@@ -515,7 +518,7 @@ test('a planned move of a stopped guest is rolled back if the original is starte
   bench.pve.onWrite = (call) => (call.startsWith('vzrestore') ? bench.pve.startByHand(101) : undefined);
   const { outcome } = await bench.act(PLANNED);
   assert.notEqual(outcome.status, 'done');
-  assert.match(outcome.text, /CT 1000101 on pve2 is not started: .*CT 101 is running there/);
+  assert.match(outcome.text, /refusing to start CT 1000101 on pve2: .*CT 101 is running;/);
   assert.deepEqual(bench.pve.copies(), ['pve1/101']);
   assert.equal(bench.pve.vmids().includes(1_000_101), false);
   assert.equal(bench.pve.config(101).onboot, true, 'onboot is unchanged');

@@ -75,7 +75,7 @@ for (const [what, power, detail, result] of reads)
 test('throws if the agent fails to power off', async () => {
   await assert.rejects(answering({ exitCode: 1, stderr: 'no route' }).driver.off(), (error: unknown) => {
     assert.ok(error instanceof FailedError);
-    assert.equal(error.message, 'fence_ipmilan does not switch off: no route');
+    assert.equal(error.message, 'fence_ipmilan failed to power off the node: no route');
     return true;
   });
 });

@@ -26,14 +26,17 @@ const noted = (b: ActBench): unknown => b.context.state.read().fenceConfirmed['h
 
 test('refuses to confirm that a responding node is off', async (t) => {
   const { b } = bench(t);
-  await assert.rejects(confirm(b, true), /BlockedError: home\/pve1 is not off: its API answers/);
+  await assert.rejects(confirm(b, true), /BlockedError: home\/pve1 is not powered off: its API responds/);
   assert.equal(noted(b), undefined);
 });
 
 test('requires an explicit override to confirm a node whose plug reports on', async (t) => {
   const { b } = bench(t);
   b.pve.kill('pve1');
-  await assert.rejects(confirm(b), /BlockedError: home\/pve1 has power: its http fence says on \(power=on\)/);
+  await assert.rejects(
+    confirm(b),
+    /BlockedError: home\/pve1 is powered on: its http fence device reports power on \(power=on\)/,
+  );
   assert.equal(noted(b), undefined);
   await confirm(b, true);
   assert.notEqual(noted(b), undefined);
@@ -51,7 +54,7 @@ test('accepts a confirmation while no node responds, and reports what could not 
   const { b, plug } = bench(t);
   for (const node of ['pve1', 'pve2', 'pve3']) b.pve.kill(node);
   plug.power = 'off';
-  assert.match((await confirm(b)).notes.join(), /ProxWarden could not ask whether pve1 answers/);
+  assert.match((await confirm(b)).notes.join(), /cannot check whether pve1 responds/);
 });
 
 function wanted(yes: string | undefined, driver?: string) {
@@ -63,10 +66,13 @@ test('switches nothing until the node name is repeated, and lists the affected g
   for (const yes of [undefined, 'pve2', 'pve1 ', 'y'])
     await assert.rejects(
       b.run(powerOffManually(b.context, wanted(yes))),
-      /InputError: this powers pve1 off; it is online, and runs CT 101/,
+      /InputError: this command powers off pve1; pve1 is online and runs CT 101/,
     );
   for (const yes of [undefined, 'home/pve2'])
-    await assert.rejects(b.run(powerOnManually(b.context, wanted(yes))), /InputError: this powers pve1 on/);
+    await assert.rejects(
+      b.run(powerOnManually(b.context, wanted(yes))),
+      /InputError: this command powers on pve1/,
+    );
   assert.deepEqual([plug.orders, b.pve.writes], [[], []]);
 });
 
@@ -75,9 +81,9 @@ test('a dry run names the affected guests and the fence device, and switches not
   const dry = { ...wanted(undefined), dryRun: true };
   assert.match(
     await b.run(powerOffManually(b.context, dry)),
-    /^would power pve1 off by http.*; it is online, and runs CT 101.*; nothing was switched$/,
+    /^would power off pve1 using http.*; pve1 is online and runs CT 101.* would be failed over$/,
   );
-  await assert.rejects(b.run(powerOnManually(b.context, dry)), /no driver of it can switch on/);
+  await assert.rejects(b.run(powerOnManually(b.context, dry)), /none of its fence drivers supports power-on/);
   assert.deepEqual([plug.orders, b.pve.writes], [[], []]);
 });
 
@@ -89,7 +95,10 @@ test('records a power-off before sending it, so that a wrong plug is detected', 
     plug.power = 'off';
     b.pve.kill('pve1');
   };
-  assert.match(await b.run(powerOffManually(b.context, wanted('pve1'))), /pve1 is off: http has read back/);
+  assert.match(
+    await b.run(powerOffManually(b.context, wanted('pve1'))),
+    /pve1 is powered off \(http reports power=off\)/,
+  );
   assert.deepEqual(before, ['pve2', 'pve3']);
 });
 
@@ -110,7 +119,7 @@ test('fails without proof if the plug reports off while its node still responds'
   const { b } = bench(t);
   await assert.rejects(
     b.run(powerOffManually(b.context, wanted('pve1'))),
-    /FailedError: the http fence says off, and pve1 goes on answering: it does not take pve1 down/,
+    /FailedError: the http fence device reports power off, but pve1 still responds/,
   );
   assert.equal(known(b), 0);
 });
@@ -121,7 +130,7 @@ test('tests a plug even if the only endpoint is another node', async (t) => {
   assert.ok(api !== undefined);
   const apis = new Map([['home', { ...api, endpoints: api.endpoints.slice(1, 2) }]]);
   const off = () => b.run(powerOffManually({ ...b.context, apis }, wanted('pve1')));
-  await assert.rejects(off(), /pve1 goes on answering/);
+  await assert.rejects(off(), /pve1 still responds/);
   assert.equal(known(b), 0);
   plug.onOff = () => {
     plug.power = 'off';
@@ -136,7 +145,7 @@ test('a shutdown through the API is not proof that the node is off', async (t) =
   const { b, plug } = bench(t);
   assert.match(
     await b.run(powerOffManually(b.context, wanted('home/pve1', 'pve'))),
-    /was told to shut down and is silent now \(pve\); that is no proof/,
+    /was asked to shut down \(pve\) and no longer responds, which does not prove that it is powered off/,
   );
   assert.deepEqual([b.pve.writes, plug.orders], [['shutdown pve1'], []]);
 });
@@ -146,13 +155,16 @@ test('fails with the plug’s status if the plug ignores the command', async (t)
   plug.onOff = () => undefined;
   await assert.rejects(
     b.run(powerOffManually(b.context, wanted('pve1', 'http'))),
-    /FailedError: pve1 could not be powered off: http: told to switch off, and it says on/,
+    /FailedError: cannot power off pve1: http: power-off requested, and the power status is on/,
   );
 });
 
 test('refuses to power on if no driver supports it', async (t) => {
   const { b } = bench(t);
-  await assert.rejects(b.run(powerOnManually(b.context, wanted('pve1'))), /no driver of it can switch on/);
+  await assert.rejects(
+    b.run(powerOnManually(b.context, wanted('pve1'))),
+    /none of its fence drivers supports power-on/,
+  );
 });
 
 const SSH: readonly (readonly [string, ShellResult, 'on' | 'unknown', RegExp])[] = [
@@ -161,9 +173,14 @@ const SSH: readonly (readonly [string, ShellResult, 'on' | 'unknown', RegExp])[]
     'not reached',
     { kind: 'not-sent', why: 'ssh does not reach it' },
     'unknown',
-    /not reach it, which proves nothing/,
+    /not reach it, which does not prove power off/,
   ],
-  ['lost', { kind: 'unknown', why: 'the connection was lost' }, 'unknown', /lost, which proves nothing/],
+  [
+    'lost',
+    { kind: 'unknown', why: 'the connection was lost' },
+    'unknown',
+    /lost, which does not prove power off/,
+  ],
 ];
 for (const [what, result, power, detail] of SSH)
   test(`the ssh driver reports ${power}, never off, if the shell is ${what}`, async (t) => {
@@ -176,5 +193,5 @@ for (const [what, result, power, detail] of SSH)
     assert.equal(read.power, power);
     assert.match(read.detail, detail);
     if (result.kind === 'ended') await b.run(fence.off());
-    else await assert.rejects(b.run(fence.off()), /FailedError: pve1 is not powered off over ssh/);
+    else await assert.rejects(b.run(fence.off()), /FailedError: cannot power off pve1 over SSH/);
   });

@@ -50,15 +50,15 @@ const reads: readonly (readonly [string, 'on' | 'off' | 'unknown', RegExp, Answe
   ['the field is not a scalar', 'unknown', /no field/, json({ relay: { power: ['off'] } })],
   ['the parent field is missing', 'unknown', /no field/, json({})],
   ['invalid JSON', 'unknown', /no field/, (_, response) => response.end('off')],
-  ['an error', 'unknown', /answers 500/, json({ relay: { power: 'off' } }, 500)],
+  ['an error', 'unknown', /HTTP status 500/, json({ relay: { power: 'off' } }, 500)],
   [
     'a redirect',
     'unknown',
-    /answers 302/,
+    /HTTP status 302/,
     (_, response) => response.writeHead(302, { location: '/x' }).end(),
   ],
-  ['unauthorized', 'unknown', /wants a password \(401\)/, json({}, 401)],
-  ['no response', 'unknown', /no answer within 300 ms/, () => undefined],
+  ['unauthorized', 'unknown', /a password is required \(401\)/, json({}, 401)],
+  ['no response', 'unknown', /no response within 300 ms/, () => undefined],
   [
     'a truncated response',
     'unknown',
@@ -68,7 +68,7 @@ const reads: readonly (readonly [string, 'on' | 'off' | 'unknown', RegExp, Answe
   [
     'an oversized response',
     'unknown',
-    /too long for a plug/,
+    /too large for a plug/,
     (_, response) => response.end('x'.repeat(100_000)),
   ],
 ];
@@ -118,7 +118,7 @@ test('off sends the configured request once, with its body and the credentials',
 test('the error of a rejected command names the plug, but not the credentials', async (t) => {
   const fence = await plug(t, json({}, 403), { user: 'admin', password: { kind: 'env', name: 'PLUG' } });
   await assert.rejects(fence.off(), (error: Error) => {
-    assert.match(error.message, /the plug at 127\.0\.0\.1:\d+ does not take the order: it answers 403/);
+    assert.match(error.message, /the plug at 127\.0\.0\.1:\d+ did not accept the command: HTTP status 403/);
     assert.ok(!error.message.includes(password('plug')));
     assert.doesNotMatch(error.message, /relay\?turn/);
     return true;

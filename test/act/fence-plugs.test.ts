@@ -237,10 +237,13 @@ for (const [what, serve, yaml, detail] of DEVICES)
 test('a Shelly with a missing or wrong password reports unknown with the reason, and is not switched', async (t) => {
   const plug = await device(t, gen2('another'));
   const none = only(t, `{ shelly: { host: "${plug.address}", gen: 2 } }`);
-  assert.match((await none.status()).detail, /it wants a password \(401\)$/);
+  assert.match((await none.status()).detail, /a password is required \(401\)$/);
   const wrong = only(t, `{ shelly: { host: "${plug.address}", gen: 2, password: env:PLUG } }`);
   assert.deepEqual((await wrong.status()).power, 'unknown');
-  await assert.rejects(wrong.off(), /does not take the order: it refuses user admin \(401\)/);
+  await assert.rejects(
+    wrong.off(),
+    /did not accept the command: authentication failed for user admin \(401\)/,
+  );
   assert.equal(plug.on, true);
 });
 
@@ -249,19 +252,19 @@ const UNKNOWN: readonly (readonly [string, Serve, (at: string) => string, RegExp
     'several relays without a relay number',
     tasmota({ relay: 2, relays: 2 }),
     (at) => `{ tasmota: { host: "${at}" } }`,
-    /it has several relays: say with `relay` which/,
+    /the plug has several relays; set `relay`/,
   ],
   [
     'a relay that does not exist',
     tasmota(),
     (at) => `{ tasmota: { host: "${at}", relay: 2 } }`,
-    /its answer has no field POWER2/,
+    /the response has no field POWER2/,
   ],
   [
     'the same state text for on and off',
     tasmota({ words: ['OFF', 'OFF'] }),
     (at) => `{ tasmota: { host: "${at}" } }`,
-    /its words for on and off are the same/,
+    /the plug uses the same text for on and off/,
   ],
   [
     'a plug that Home Assistant cannot reach',
@@ -273,19 +276,19 @@ const UNKNOWN: readonly (readonly [string, Serve, (at: string) => string, RegExp
     'a plug whose state is only assumed',
     homeAssistant(() => ({ state: 'off', attributes: { assumed_state: true } })),
     (at) => behindHomeAssistant(at),
-    /^state=off, which Home Assistant only assumes$/,
+    /^state=off, but Home Assistant marks this as an assumed state$/,
   ],
   [
     'an invalid token',
     homeAssistant(),
     (at) => behindHomeAssistant(at, 'token: env:OTHER'),
-    /it refuses the token \(401\)$/,
+    /the token was rejected \(401\)$/,
   ],
   [
     'the wrong authentication header',
     homeAssistant(),
     (at) => behindHomeAssistant(at, 'headers: { X-Api-Key: env:PLUG }'),
-    /it refuses what the headers say \(401\)$/,
+    /the credentials in the headers were rejected \(401\)$/,
   ],
 ];
 for (const [what, serve, yaml, detail] of UNKNOWN)
@@ -377,7 +380,7 @@ test('switches the second plug even if the first does not respond, and reports u
     t,
     `{ all: [{ tasmota: { host: "127.0.0.1:${await closedPort()}" } }, { shelly: { host: "${left.address}", gen: 2 } }] }`,
   );
-  await assert.rejects(fence.off(), /^FailedError: 1\. tasmota: the plug at .* does not take the order/);
+  await assert.rejects(fence.off(), /^FailedError: 1\. tasmota: the plug at .* did not accept the command/);
   assert.equal(left.on, false);
   assert.equal((await fence.status()).power, 'unknown');
 });

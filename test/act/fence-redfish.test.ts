@@ -101,9 +101,9 @@ test('requires `system` if the controller has several systems', async (t) => {
   bmc.systems = ['a', 'b'];
   const read = await driver.status();
   assert.equal(read.power, 'unknown');
-  assert.match(read.detail, /it knows 2 machines: name one with `system` \(a, b\)/);
+  assert.match(read.detail, /the controller manages 2 systems; select one with `system` \(a, b\)/);
   bmc.systems = [];
-  assert.match((await driver.status()).detail, /it knows no machine/);
+  assert.match((await driver.status()).detail, /the controller lists no systems/);
   const named = await controller(t, { system: 'b' });
   assert.equal((await named.driver.status()).power, 'on');
   assert.deepEqual(named.bmc.requests, ['GET /redfish/v1/Systems/b']);
@@ -121,31 +121,35 @@ test('does not send the password if the certificate differs from the pinned one'
 });
 
 const answers: readonly (readonly [string, RegExp, (response: ServerResponse) => void])[] = [
-  ['a wrong password', /refuses user operator \(401\)/, (r) => r.writeHead(401).end()],
+  ['a wrong password', /access denied for user operator \(401\)/, (r) => r.writeHead(401).end()],
   ['a web page', /is not JSON/, (r) => r.end('<html>')],
-  ['other JSON', /is not Redfish/, (r) => r.end('[]')],
-  ['an error', /answers 500 to \/redfish\/v1\/Systems/, (r) => r.writeHead(500).end()],
-  ['no response', /no answer within /, () => undefined],
-  ['an oversized response', /too long/, (r) => r.end('x'.repeat(1_100_000))],
+  ['other JSON', /is not valid Redfish/, (r) => r.end('[]')],
+  ['an error', /HTTP status 500 for \/redfish\/v1\/Systems/, (r) => r.writeHead(500).end()],
+  ['no response', /no response within /, () => undefined],
+  ['an oversized response', /too large/, (r) => r.end('x'.repeat(1_100_000))],
   [
     'a redirect to another host',
-    /sends on to another machine, https:\/\/evil\.example, which gets no password/,
+    /redirects to another host \(https:\/\/evil\.example\), so the password was not sent/,
     (r) => r.writeHead(308, { location: 'https://evil.example/redfish/v1/Systems/' }).end(),
   ],
   [
     'a redirect to the same host without encryption',
-    /sends on to another machine, http:/,
+    /redirects to another host \(http:/,
     (r) => r.writeHead(302, { location: `http://${r.req.headers.host ?? ''}/redfish/v1/Systems/` }).end(),
   ],
-  ['a redirect without a location', /sends .* on to no address/, (r) => r.writeHead(301).end()],
+  [
+    'a redirect without a location',
+    /the redirect from .* has no valid location/,
+    (r) => r.writeHead(301).end(),
+  ],
   [
     'endless redirects',
-    /on and on to other addresses/,
+    /too many redirects/,
     (r) => r.writeHead(308, { location: `${r.req.url ?? ''}/` }).end(),
   ],
   [
     'a link to another host',
-    /points to another machine/,
+    /links to another host/,
     (r) => r.end(JSON.stringify({ Members: [{ '@odata.id': '//evil.example/redfish' }] })),
   ],
 ];
@@ -161,7 +165,7 @@ for (const [what, detail, answer] of answers)
     assert.match(read.detail, detail);
     await assert.rejects(driver.off(), (error: Error) => {
       assert.ok(error instanceof FailedError);
-      assert.match(error.message, /the controller at 127\.0\.0\.1:\d+ does not switch off: /);
+      assert.match(error.message, /the controller at 127\.0\.0\.1:\d+ failed to power off the node: /);
       assert.doesNotMatch(error.message, /tell-nobody/);
       return true;
     });
@@ -196,7 +200,7 @@ test('does not repeat a command after a redirect that may mean success', async (
     response.writeHead(303, { location: '/redfish/v1/Systems/1' }).end();
     return true;
   };
-  await assert.rejects(driver.off(), /does not switch off: it answers 303 to/);
+  await assert.rejects(driver.off(), /failed to power off the node: HTTP status 303 for/);
   assert.equal(bmc.requests.filter((each) => each.startsWith('POST')).length, 1);
 });
 
@@ -220,10 +224,13 @@ test('finds systems at other paths through the service root, also by name', asyn
   };
   assert.equal((await read({ system: 'left one' })).power, 'off');
   assert.equal((await read({ system: 'right' })).power, 'on');
-  assert.match((await read({})).detail, /it knows 2 machines: name one with `system` \(left one, right\)/);
+  assert.match(
+    (await read({})).detail,
+    /the controller manages 2 systems; select one with `system` \(left one, right\)/,
+  );
   const wrong = await read({ system: 'middle' });
   assert.equal(wrong.power, 'unknown');
-  assert.match(wrong.detail, /it knows no machine middle, but left one, right$/);
+  assert.match(wrong.detail, /the controller has no system middle \(available: left one, right\)$/);
 });
 
 test('does not take the first page of a longer list for a single system', async (t) => {
@@ -237,7 +244,7 @@ test('does not take the first page of a longer list for a single system', async 
   };
   assert.deepEqual(
     [(await driver.status()).power, (await driver.status()).detail.replace(/^\S+ /, '')],
-    ['unknown', 'it knows 3 machines: name one with `system`'],
+    ['unknown', 'the controller manages 3 systems; select one with `system`'],
   );
 });
 

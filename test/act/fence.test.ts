@@ -32,7 +32,7 @@ async function cutOff(b: ActBench): Promise<void> {
 test('fences an isolated node, and reads the result back from the plug', async (t) => {
   const { bench: b, plug, fence } = await bench(t);
   await cutOff(b);
-  assert.match(await fence(), /pve1 is off: http has read back power=off/);
+  assert.match(await fence(), /pve1 is fenced \(http reports power=off\)/);
   assert.deepEqual(plug.orders, ['off']);
   assert.deepEqual(b.context.state.read().fenced['home/pve1']?.othersOnline, ['pve2', 'pve3']);
 });
@@ -40,13 +40,16 @@ test('fences an isolated node, and reads the result back from the plug', async (
 test('sends no command to a plug that already reports off', async (t) => {
   const { plug, fence } = await bench(t);
   plug.power = 'off';
-  assert.match(await fence(), /off already/);
+  assert.match(await fence(), /already powered off/);
   assert.deepEqual(plug.orders, []);
 });
 
 test('never powers off an online node', async (t) => {
   const { plug, fence } = await bench(t);
-  await assert.rejects(fence(), /BlockedError: pve1 is not powered off: no node with quorum calls/);
+  await assert.rejects(
+    fence(),
+    /BlockedError: refusing to fence pve1: no node with quorum reports pve1 as offline/,
+  );
   assert.deepEqual(plug.orders, []);
 });
 
@@ -57,7 +60,7 @@ test('is blocked after 30 s if the plug accepts the command but still reports on
   const begun = b.clock.now();
   await assert.rejects(
     fence(),
-    /could not be powered off: http: told to switch off, and the status still says on/,
+    /cannot fence pve1: http: power-off requested, and the power status is still on/,
   );
   assert.ok(b.clock.now() - begun >= 30_000);
   assert.equal(plug.orders.length, 1);
@@ -77,8 +80,8 @@ test('failovers from the same node share one fence attempt', async (t) => {
   };
   const first = fenceNode(b.context, b.guest, { cluster: 'home', node: 'pve1' });
   const [ours, theirs] = await b.run(Promise.all([first, another(b)]));
-  assert.match(ours, /pve1 is off: http has read back power=off/);
-  assert.match(theirs, /pve1 is off already/);
+  assert.match(ours, /pve1 is fenced \(http reports power=off\)/);
+  assert.match(theirs, /pve1 is already powered off/);
   assert.deepEqual(plug.orders, ['off']);
   assert.equal(b.context.state.read().fenced['home/pve1']?.trying, undefined);
 });
@@ -89,12 +92,12 @@ test('failovers that waited for a failed fence attempt do not repeat it at once'
   plug.onOff = () => undefined;
   const first = assert.rejects(
     fenceNode(b.context, b.guest, { cluster: 'home', node: 'pve1' }),
-    /could not be powered off/,
+    /cannot fence pve1/,
   );
-  const second = assert.rejects(another(b), /pve1 is still on after the failover of dns has tried/);
+  const second = assert.rejects(another(b), /the failover of dns has just failed to fence home\/pve1/);
   await b.run(Promise.all([first, second]));
   assert.equal(plug.orders.length, 1);
-  await assert.rejects(b.run(another(b)), /could not be powered off/, 'a later attempt is allowed');
+  await assert.rejects(b.run(another(b)), /cannot fence pve1/, 'a later attempt is allowed');
 });
 
 test('a failover stops waiting for the fence attempt of a process that has exited', async (t) => {
@@ -104,7 +107,10 @@ test('a failover stops waiting for the fence attempt of a process that has exite
   const trying = { container: 'web', until: b.clock.now() + 60_000 };
   await b.run(b.context.state.update((s) => void (s.fenced['home/pve1'] = { ...record, trying })));
   const begun = b.clock.now();
-  assert.match(await b.run(fenceNode(b.context, b.guest, { cluster: 'home', node: 'pve1' })), /pve1 is off/);
+  assert.match(
+    await b.run(fenceNode(b.context, b.guest, { cluster: 'home', node: 'pve1' })),
+    /pve1 is fenced/,
+  );
   assert.ok(b.clock.now() - begun >= 60_000);
   assert.deepEqual(plug.orders, ['off']);
 });
@@ -113,7 +119,7 @@ test('trusts the plug’s status even if the command returned an error', async (
   const { bench: b, plug, fence } = await bench(t);
   await cutOff(b);
   plug.confused = true;
-  assert.match(await fence(), /pve1 is off: http has read back power=off/);
+  assert.match(await fence(), /pve1 is fenced \(http reports power=off\)/);
 });
 
 test('fences an isolated node and fails over without split-brain', async (t) => {

@@ -92,7 +92,7 @@ test('does not use a foreign group with the same name', async (t) => {
     const bench = await eight(t);
     const group = { group: 'pw-guard-pve1', nodes: 'pve1', restricted: '1', ...spoilt };
     await admin(bench, 'POST', '/cluster/ha/groups', group);
-    await assert.rejects(set(bench), /the guard could start it/);
+    await assert.rejects(set(bench), /the HA manager could start the guest elsewhere/);
     assert.deepEqual(bench.pve.writes, []);
   }
 });
@@ -100,7 +100,7 @@ test('does not use a foreign group with the same name', async (t) => {
 test('rejects an autostart block that reads back differently', async (t) => {
   const bench = await eight(t);
   await admin(bench, 'POST', '/cluster/ha/resources', { sid: 'ct:101', state: 'started' });
-  await assert.rejects(set(bench), /reads back as started in no group/);
+  await assert.rejects(set(bench), /its HA entry is started in no group/);
 });
 
 test('removal deletes the entry, and the group once it is empty', async (t) => {
@@ -213,7 +213,7 @@ async function migrateGroups(bench: ActBench): Promise<void> {
 
 test('uses a group until groups are migrated, and recognizes the migrated rule', async (t) => {
   const bench = await upgraded(t);
-  for (let twice = 0; twice < 2; twice += 1) assert.match(await set(bench), /^guard ct:101 is in place/);
+  for (let twice = 0; twice < 2; twice += 1) assert.match(await set(bench), /^autostart block ct:101 is set/);
   assert.deepEqual(bench.pve.writes, [
     'create ha ct:101',
     'delete ha ct:101',
@@ -223,7 +223,7 @@ test('uses a group until groups are migrated, and recognizes the migrated rule',
   await set(bench, 'op-1', ANOTHER);
   await migrateGroups(bench);
   bench.pve.writes.length = 0;
-  assert.match(await set(bench, 'op-2'), /^guard ct:101 is in place/);
+  assert.match(await set(bench, 'op-2'), /^autostart block ct:101 is set/);
   assert.deepEqual(bench.pve.writes, []);
   for (const which of [ORIGINAL, ANOTHER]) assert.equal(await remove(bench, which), true);
   assert.deepEqual(await settings(bench), { ha: [], rules: [], groups: [] });
@@ -250,7 +250,7 @@ test('on 9.x, foreign entries are kept, and a foreign rule with the same name is
   for (const state of ['started', 'disabled', 'ignored']) {
     const bench = await nine(t);
     await admin(bench, 'POST', '/cluster/ha/resources', { sid: 'ct:101', state, comment: 'theirs' });
-    await assert.rejects(set(bench), /reads back as/);
+    await assert.rejects(set(bench), /cannot verify the autostart block/);
     assert.equal(await remove(bench), false);
     assert.deepEqual(bench.pve.writes, []);
   }
@@ -264,7 +264,7 @@ test('on 9.x, foreign entries are kept, and a foreign rule with the same name is
   ]) {
     const bench = await nine(t);
     await addRule(bench, { ...RULE, ...spoilt });
-    await assert.rejects(set(bench), /the guard could start it/);
+    await assert.rejects(set(bench), /the HA manager could start the guest elsewhere/);
     assert.deepEqual(plain(await settings(bench)), []);
   }
 });

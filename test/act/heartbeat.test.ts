@@ -53,7 +53,7 @@ test('a failed heartbeat write does not end the step', async (t) => {
   });
   await assert.rejects(bench.run(step), {
     name: 'StateError',
-    message: /the journal of operation .* is gone/,
+    message: /the journal of operation .* has disappeared/,
   });
 });
 

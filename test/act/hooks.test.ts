@@ -21,7 +21,7 @@ function operation(bench: ActBench, data: Partial<Operation['data']> = {}): Oper
 test('a hook gets its arguments unchanged, and only the hook variables in its environment and on stdin', async (t) => {
   const bench = new ActBench(t);
   const context = operation(bench);
-  assert.equal(await runHooks(context, 'before', [HOOK]), '1 ended well');
+  assert.equal(await runHooks(context, 'before', [HOOK]), '1 of 1 succeeded');
   const [request] = bench.execs;
   assert.deepEqual(request?.args, HOOK.args);
   assert.equal(request?.file, HOOK.path);
@@ -57,7 +57,7 @@ test('stops at the first failing hook, and reports its first line', async (t) =>
   bench.execResult = { exitCode: 7, stdout: 'ignored', stderr: 'not now\nbecause' };
   await assert.rejects(
     runHooks(operation(bench), 'before', [HOOK, HOOK]),
-    /^FailedError: hook \/hooks\/notify ended with 7: not now$/,
+    /^FailedError: hook \/hooks\/notify exited with code 7: not now$/,
   );
   assert.equal(bench.execs.length, 1);
 });
@@ -83,7 +83,7 @@ test('a hook that times out has failed', async (t) => {
 
 test('the step is skipped if there are no hooks', async (t) => {
   assert.deepEqual(await runHooks(operation(new ActBench(t)), 'after', []), {
-    note: 'none',
+    note: 'no hooks configured',
     result: 'skipped',
   });
 });

@@ -51,14 +51,14 @@ test('the note lists every operation that relies on onboot=0, and the last one r
     if (other !== '') pve.edit(101, { onboot: '0', description: note(other) });
     const before = pve.config(101);
     for (let twice = 0; twice < 2; twice += 1)
-      assert.match((await off(bench, context)) ?? '', /has onboot=0 in its config/);
+      assert.match((await off(bench, context)) ?? '', /CT 101 now has onboot=0/);
     const by = [other, context.op.id].filter(Boolean).join('_');
     assert.deepEqual(pve.config(101), { ...before, onboot: false, description: note(by) });
     const back = (): Promise<string | null> =>
       bench.run(restoreOnbootByShell(context, { ...RECORD }, bench.api, ORIGINAL));
     assert.match(
       (await back()) ?? '',
-      other === '' ? /has its onboot=1 back$/ : /keeps onboot=0 for op-other$/,
+      other === '' ? /^restored onboot=1 on CT 101 on pve1$/ : /keeps onboot=0 because of op-other$/,
     );
     assert.deepEqual(pve.config(101), before);
     assert.equal(await back(), null);

@@ -71,12 +71,12 @@ const ASIDE =
 test('moves the config of a stopped guest aside and back, idempotently', async (t) => {
   const shelf = new Shelf(t);
   assert.match(await shelf.check(), /can be moved aside/);
-  assert.match(await shelf.move(), /^CT 101 on pve1 is off \(P2\).*disks are untouched on pve1$/);
+  assert.match(await shelf.move(), /^CT 101 on pve1 is off \(proof: stopped\).*disks on pve1 are unchanged$/);
   assert.match(shelf.orders[0] ?? '', ASIDE);
-  assert.match(await shelf.move(), /it had been moved before this run was cut/);
-  assert.match(await shelf.back(), /is on pve1 again/);
+  assert.match(await shelf.move(), /moved before the interruption/);
+  assert.match(await shelf.back(), /is back on pve1/);
   assert.equal(shelf.context.op.data.moved, null);
-  assert.equal(await shelf.back(), 'nothing was moved');
+  assert.equal(await shelf.back(), 'the config was not moved');
 });
 
 const WRONG: readonly (readonly [string, (shelf: Shelf) => unknown, RegExp])[] = [
@@ -84,14 +84,14 @@ const WRONG: readonly (readonly [string, (shelf: Shelf) => unknown, RegExp])[] =
     'another MAC',
     ({ bench: { pve } }) =>
       pve.edit(101, { net0: 'name=eth0,bridge=vmbr0,hwaddr=BC:24:11:FF:FF:FF,type=veth' }),
-    /it is of another guest/,
+    /it belongs to another guest/,
   ],
-  ['no interface at all', ({ bench: { pve } }) => pve.edit(101, { net0: null }), /holds no network card/],
+  ['no interface at all', ({ bench: { pve } }) => pve.edit(101, { net0: null }), /has no network interface/],
   [
     'a copy’s lineage line in the original’s config',
     ({ bench: { pve } }) =>
       pve.edit(101, { description: formatLineage(lineOf({ container: 'dns', node: 'pve1', vmid: 101 })) }),
-    /don't say that it is epoch 0/,
+    /do not identify it as generation 0/,
   ],
   [
     'a disk on shared storage',
@@ -101,13 +101,13 @@ const WRONG: readonly (readonly [string, (shelf: Shelf) => unknown, RegExp])[] =
   [
     'a replication job',
     ({ bench }) => Object.assign(bench.spec, { replicated: [101] }),
-    /a storage replication job/,
+    /storage replication job/,
   ],
   [
     'an HA entry',
     ({ bench }) =>
       bench.run(bench.pve.admin('POST', '/cluster/ha/resources', { sid: 'ct:101', state: 'ignored' })),
-    /an HA entry ct:101/,
+    /the HA entry ct:101/,
   ],
 ];
 for (const [what, change, why] of WRONG)
@@ -123,9 +123,9 @@ for (const [what, change, why] of WRONG)
 test('refuses to move the config if the guest is running, or its failed node is back online', async (t) => {
   const running = new Shelf(t);
   await running.bench.run(running.bench.pve.startByHand(101));
-  await assert.rejects(running.move(), /CT 101 on pve1 is not proven to be off \(P0\)/);
+  await assert.rejects(running.move(), /CT 101 on pve1 is not proven to be off \(proof: unknown\)/);
   const back = new Shelf(t);
-  await assert.rejects(back.move({ sourceAlive: false }), /pve1 is back, with data that is newer/);
+  await assert.rejects(back.move({ sourceAlive: false }), /pve1 is back online with data newer/);
   assert.deepEqual([...running.orders, ...back.orders], []);
 });
 
@@ -145,7 +145,7 @@ test('a move that the shell refuses leaves nothing to roll back', async (t) => {
 test('checks the guest list after a lost response to a move', async (t) => {
   const done = new Shelf(t);
   done.answer = { kind: 'unknown', why: 'the connection was lost' };
-  assert.match(await done.move(), /disks are untouched/);
+  assert.match(await done.move(), /disks on pve1 are unchanged/);
   const not = new Shelf(t);
   not.answer = done.answer;
   not.carriesOut = false;
@@ -173,7 +173,7 @@ test('leaves the config aside if its vmid is taken, or the shell is unreachable'
   await bench.run(bench.pve.restore('pve3', 101));
   await assert.rejects(
     shelf.back(),
-    /vmid 101 is taken on pve3: the config of dns stays in \/etc\/pve\/proxwarden\/retired\//,
+    /vmid 101 is in use on pve3, so the config of dns stays in \/etc\/pve\/proxwarden\/retired\//,
   );
   await bench.run(bench.pve.task('DELETE', '/nodes/pve3/lxc/101'));
   shelf.answer = { kind: 'not-sent', why: 'ssh does not reach it' };

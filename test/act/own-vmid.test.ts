@@ -42,7 +42,7 @@ async function homeward(
 
 test('a failback replaces an original without unique data, and reuses its vmid', async (t) => {
   const { own, gate } = await homeward(t);
-  assert.match(gate.evidence, /^CT 101 again: the older one holds nothing of its own/);
+  assert.match(gate.evidence, /^returns to CT 101 and replaces the older copy, which has no unique data/);
   assert.equal(own?.over?.vmid, 101);
 });
 
@@ -51,19 +51,19 @@ test('a failback reuses the original vmid if it is free', async (t) => {
     w.view.guests = w.view.guests.filter((g) => g.vmid !== 101);
     w.view.details = w.view.details.filter((d) => d.vmid !== 101);
   });
-  assert.match(gate.evidence, /which is free/);
+  assert.match(gate.evidence, /whose vmid is free/);
   assert.deepEqual(own, { over: null });
 });
 
 const ANOTHER: readonly (readonly [string, RegExp, (w: World, bench: ActBench) => unknown])[] = [
   [
     'the old one has an HA entry',
-    /there is an HA entry ct:101 \(started\)/,
+    /the HA entry ct:101 \(started\) exists/,
     (w) => w.view.ha.push({ sid: 'ct:101', state: 'started', group: null, comment: '' }),
   ],
   [
     'another guest has the old one',
-    /CT 101 on pve3 is no older copy of dns/,
+    /CT 101 on pve3 is not an older copy of dns/,
     (w) => {
       w.view.guests = [
         guestOf('pve3', 101, { type: 'qemu' }),
@@ -73,7 +73,7 @@ const ANOTHER: readonly (readonly [string, RegExp, (w: World, bench: ActBench) =
   ],
   [
     'the original has been started since',
-    /somebody has worked on it/,
+    /has been used or changed since its backup \(vzstart\)/,
     (_, { api }) => {
       const started = { ...DUMP, upid: 'UPID:pve1:start', type: 'vzstart', startedAt: NOW - HOUR };
       api.tasks = () => Promise.resolve([DUMP, started]);
@@ -89,14 +89,14 @@ for (const [what, why, change] of ANOTHER)
   test(`a failback uses a new vmid if ${what}`, async (t) => {
     const { own, gate } = await homeward(t, change);
     assert.equal(own, null);
-    assert.match(gate.evidence, /^a new one, not CT 101: /);
+    assert.match(gate.evidence, /^a new vmid instead of CT 101, because /);
     assert.match(gate.evidence, why);
   });
 
 test('a failback uses a new vmid if the home node has changed', async (t) => {
   const { own, gate } = await homeward(t, undefined, 'pve3');
   assert.equal(own, null);
-  assert.match(gate.evidence, /that is not its home/);
+  assert.match(gate.evidence, /it is not on the target node pve3/);
 });
 
 test('rechecks the original right before the restore', async (t) => {
@@ -110,5 +110,5 @@ test('rechecks the original right before the restore', async (t) => {
   );
   await bench.run(bench.pve.startByHand(1_000_101));
   assert.equal(await asked(at('pve1/101@2')), false, 'the generation differs');
-  await assert.rejects(asked(), /CT 101 on pve1 is not replaced: it is not proven to be stopped/);
+  await assert.rejects(asked(), /cannot replace CT 101 on pve1: it is not proven to be stopped/);
 });

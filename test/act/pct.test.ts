@@ -132,5 +132,5 @@ test('the outcome is unknown if pct started but no task is listed', async (t) =>
 });
 
 test('fails if the inventory configures no root shell', async (t) => {
-  await assert.rejects(restore(t, { shell: null }).run, /names no shell for the nodes of home/);
+  await assert.rejects(restore(t, { shell: null }).run, /no root shell is configured for cluster home/);
 });

@@ -66,7 +66,7 @@ test('stops an original that runs beside its copy, and disables its onboot', asy
   const bench = await returned(t, true, true);
   assert.match(
     (await look(bench)).map((f) => f.text).join(),
-    /CT 101 on pve1 is back .*it runs and is stopped at once, onboot goes off/,
+    /CT 101 on pve1 is an old copy .*is running; planned action: stop it immediately, set onboot=0/,
   );
   assert.deepEqual(await settle(bench), []);
   assert.deepEqual(bench.pve.copies(), ['pve2/1000101']);
@@ -152,7 +152,7 @@ test('reports two copies of the same generation, and touches neither', async (t)
   await addCopy(bench, { supersedes: 'pve1/101@0' });
   await addCopy(bench, { node: 'pve3', vmid: 2_000_101, supersedes: 'pve1/101@0' });
   const left = await settle(bench);
-  assert.match(left.join(), /two copies of dns have the epoch 1/);
+  assert.match(left.join(), /two copies of dns are both generation 1/);
   assert.deepEqual(bench.pve.writes, []);
 });
 
@@ -163,7 +163,7 @@ test('does not touch another guest whose vmid was put in the inventory after a f
   await bench.run(bench.pve.restore('pve3', 150, { unique: true }));
   await bench.run(bench.pve.startByHand(150));
   const left = await settle(bench);
-  assert.match(left.join(), /the inventory says that dns is CT 150/);
+  assert.match(left.join(), /the inventory lists dns as CT 150/);
   assert.deepEqual(bench.pve.copies(), ['pve2/1000101', 'pve3/150']);
   assert.deepEqual(bench.pve.writes, []);
 });
@@ -173,7 +173,7 @@ test('reports and keeps an unstarted copy of an unknown operation', async (t) =>
   await addCopy(bench, { phase: 'restored' }, false);
   assert.match(
     (await settle(bench)).join(),
-    /unfinished copy of op-20261122T100000-aaaaaa, which is not known here/,
+    /unfinished copy from operation op-20261122T100000-aaaaaa, which is unknown to this ProxWarden host/,
   );
   assert.deepEqual(bench.pve.writes, []);
 });
@@ -224,7 +224,7 @@ test('reports a container that runs without a config', async (t) => {
     ...(node === 'pve3' ? [101, 777] : []),
   ];
   assert.deepEqual(await settle(bench), [
-    'CT 101 runs on pve3 without a config there (netstat), beside CT 101 on pve1: on pve3, `lxc-stop -k -n 101`',
+    'CT 101 is running on pve3 without a config (seen in netstat), in addition to CT 101 on pve1; run `lxc-stop -k -n 101` on pve3',
   ]);
 });
 
@@ -236,7 +236,7 @@ test('skips a guest with a running operation, and only reports a guest in observ
   assert.deepEqual([told?.act, more], [null, []]);
   assert.match(
     told?.text ?? '',
-    /^mode: observe never acts, so nothing is done of this: .* CT 101 on pve1 is back/,
+    /^CT 101 on pve1 is an old copy .*; no action taken because the guest has mode: observe$/,
   );
 });
 
@@ -261,7 +261,7 @@ test('updates the lineage of a migrated copy', async (t) => {
   const bench = await migrated(t);
   assert.match(
     (await look(bench)).map((f) => f.text).join(),
-    /was migrated from pve2 to pve3: its lineage is updated/,
+    /was migrated from pve2 to pve3; planned action: update its lineage/,
   );
   assert.deepEqual(await settle(bench), []);
   assert.deepEqual(bench.pve.writes, ['config pve3/1000101 description']);

@@ -167,21 +167,21 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
       const sha1 = sum();
       const result = await call({ order: { kind: 'read-config', path: CONFIG } });
       assert.deepEqual(result, { kind: 'ended', exitCode: 0, output: `${sha1}  -\n${text().trim()}` });
-      await refused(move(CONFIG, ASIDE, '0'.repeat(40)), /101\.conf is not the file that was looked at/);
+      await refused(move(CONFIG, ASIDE, '0'.repeat(40)), /101\.conf has changed since it was read/);
       for (let times = 0; times < 2; times += 1)
         assert.deepEqual(await move(CONFIG, ASIDE, sha1), { kind: 'ended', exitCode: 0, output: '' });
       assert.deepEqual(listed(), ['pve2/102', 'pve3/103']);
       assert.deepEqual(bench.lab.files('proxwarden/retired'), [ASIDE]);
-      await refused(call({ order: { kind: 'read-config', path: CONFIG } }), /there is no .*101\.conf/);
+      await refused(call({ order: { kind: 'read-config', path: CONFIG } }), /101\.conf does not exist/);
       for (let times = 0; times < 2; times += 1)
         assert.deepEqual(await move(ASIDE, CONFIG, sha1), { kind: 'ended', exitCode: 0, output: '' });
       assert.deepEqual(listed(), ['pve1/101', 'pve2/102', 'pve3/103']);
-      await refused(move('nodes/pve1/lxc/999.conf', ASIDE, sha1), /there is no .*999\.conf/);
+      await refused(move('nodes/pve1/lxc/999.conf', ASIDE, sha1), /999\.conf does not exist/);
     });
 
     test('never overwrites a config, and writes nothing without quorum', async () => {
       writeFileSync(join(file('pve'), ASIDE), 'of somebody else');
-      await refused(move(CONFIG, ASIDE, sum()), /there is a .*CT101-of-dns.* already/);
+      await refused(move(CONFIG, ASIDE, sum()), /CT101-of-dns.* already exists/);
       rmSync(join(file('pve'), ASIDE));
       const members = readFileSync(join(file('pve'), '.members'), 'utf8');
       writeFileSync(join(file('pve'), '.members'), members.replace('"quorate": 1', '"quorate": 0'));
@@ -193,7 +193,7 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
       assert.equal((await move(ASIDE.replace('epoch0', 'epoch1'), CONFIG, sha1)).kind, 'ended');
       rmSync(join(bin, 'pvecm'));
       rmSync(join(file('pve'), '.members'));
-      await refused(move(CONFIG, ASIDE, sum()), /is not the cluster's file system/);
+      await refused(move(CONFIG, ASIDE, sum()), /is not the cluster file system/);
       writeFileSync(join(file('pve'), '.members'), members);
       assert.deepEqual(listed(), ['pve1/101', 'pve2/102', 'pve3/103']);
     });
@@ -218,8 +218,8 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
     test('stops an orphaned container, and refuses any other', async () => {
       program('lxc-stop', '#!/bin/sh\nprintf "%s\\n" "$@" >"$(dirname "$0")/stopped"\n');
       const stop = (vmid: number): Promise<ShellResult> => call({ order: { kind: 'stop-orphan', vmid } });
-      await refused(stop(102), /CT 102 has its config on pve2: it is no orphan/);
-      await refused(stop(104), /no node has a config of CT 104: it may be the only copy/);
+      await refused(stop(102), /CT 102 has its config on pve2, so it is not an orphan/);
+      await refused(stop(104), /no node has a config for CT 104, so it may be the only copy/);
       assert.equal(existsSync(join(bin, 'stopped')), false);
       assert.deepEqual(await stop(101), { kind: 'ended', exitCode: 0, output: '' });
       assert.equal(read('stopped'), '-k\n-n\n101\n');
@@ -264,10 +264,13 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
           new RegExp(`^booted \\d+\nup \\d+\nvotes ${who}$`),
         );
         if (who !== 'nodes')
-          await refused(call({ order: { kind: 'lower-votes', bootedAt } }), /others than the two nodes vote/);
+          await refused(
+            call({ order: { kind: 'lower-votes', bootedAt } }),
+            /configures a QDevice or two_node: 1/,
+          );
       }
       for (const other of [bootedAt - 60_000, bootedAt + 60_000])
-        await refused(call({ order: { kind: 'lower-votes', bootedAt: other } }), /pve2 has booted since/);
+        await refused(call({ order: { kind: 'lower-votes', bootedAt: other } }), /pve2 has rebooted since/);
       assert.equal(existsSync(join(bin, 'votes')), false);
       const result = await call({ order: { kind: 'lower-votes', bootedAt } });
       assert.deepEqual(result, { kind: 'ended', exitCode: 0, output: '' });
@@ -295,10 +298,13 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
       writeFileSync(config, `lock: backup\n${unlocked}`);
       const backup = spawn('/usr/bin/flock', [lock, 'sh', '-c', 'echo; exec sleep 600'], { detached: true });
       await once(backup.stdout, 'data');
-      await refused(unlock(), /a backup runs on pve2/);
-      untouched();
-      process.kill(-(backup.pid ?? 0));
-      await once(backup, 'exit');
+      try {
+        await refused(unlock(), /a backup is running on pve2/);
+        untouched();
+      } finally {
+        process.kill(-(backup.pid ?? 0));
+        await once(backup, 'exit');
+      }
       assert.deepEqual(await unlock(), { ...over, output: 'extracting archive' });
       assert.equal(read('called'), 'unlock\n102\n');
 
@@ -323,7 +329,7 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
       }
 
       writeFileSync(config, unlocked);
-      await refused(call({ order: { kind: 'unlock', vmid: 101 } }), /pve2 has no config of guest 101/);
+      await refused(call({ order: { kind: 'unlock', vmid: 101 } }), /pve2 has no config for guest 101/);
 
       const machines = join(file('pve'), 'nodes/pve2/qemu-server');
       mkdirSync(machines, { recursive: true });
@@ -347,22 +353,28 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
       behaves('');
       assert.deepEqual(await discard(), { kind: 'ended', exitCode: 0, output: '' });
       writeFileSync(config, 'lock: create\nrootfs: local:1103/vm-1103-disk-0.raw\n');
-      await refused(discard(), /CT 1103 on pve2 is more than what a restore has left/);
+      await refused(discard(), /CT 1103 on pve2 is not a partial restore/);
 
       writeFileSync(config, 'lock: create\n');
       const restore = spawn('/usr/bin/flock', [lock, 'sh', '-c', 'echo; exec sleep 600'], { detached: true });
       await once(restore.stdout, 'data');
-      await refused(discard(), /the restore of CT 1103 is still at work on pve2/);
-      process.kill(-(restore.pid ?? 0));
-      await once(restore, 'exit');
+      try {
+        await refused(discard(), /the restore of CT 1103 is still running on pve2/);
+      } finally {
+        process.kill(-(restore.pid ?? 0));
+        await once(restore, 'exit');
+      }
       // The restore was killed, and its last writes are still in progress.
       const umount = spawn('sh', ['-c', 'echo; sleep 600; exit', 'umount -d /var/lib/lxc/1103/rootfs/'], {
         detached: true,
       });
       await once(umount.stdout, 'data');
-      await refused(discard(), /the restore of CT 1103 is still at work on pve2/);
-      process.kill(-(umount.pid ?? 0));
-      await once(umount, 'exit');
+      try {
+        await refused(discard(), /the restore of CT 1103 is still running on pve2/);
+      } finally {
+        process.kill(-(umount.pid ?? 0));
+        await once(umount, 'exit');
+      }
       untouched();
 
       assert.equal((await discard()).kind, 'ended');
@@ -382,7 +394,7 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
         });
       }
       writeFileSync(join(machines, '1201.conf'), 'memory: 128\nscsi0: local:1201/vm-1201-disk-0.raw\n');
-      await refused(vm(), /VM 1201 on pve2 is more than what a restore has left/);
+      await refused(vm(), /VM 1201 on pve2 is not a partial restore/);
       rmSync(machines, { recursive: true });
       for (const name of ['pvecm', 'flock', 'qm']) rmSync(join(bin, name));
     });
@@ -407,21 +419,17 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
     [
       'another host key',
       { known: 'known-wrong' },
-      /host key of 127\.0\.0\.1 is not the one that is known.*nothing was sent/,
+      /host key of 127\.0\.0\.1 is unknown or has changed, so no command was sent/,
     ],
     ['an unknown host key', { known: 'known-none' }, /host key of 127\.0\.0\.1/],
-    ['a rejected key', { key: 'stranger' }, /does not take the key of/],
-    [
-      'no key file',
-      { key: 'nowhere' },
-      /nowhere, which the inventory names for ssh, can't be read \(ENOENT\)/,
-    ],
-    ['an invalid address', { host: '-oProxyCommand=id' }, /is none that ssh could take/],
-    ['the wrong node', { node: 'pve3' }, /this is pve2\.home\.example, not pve3/],
+    ['a rejected key', { key: 'stranger' }, /rejected the SSH key for user/],
+    ['no key file', { key: 'nowhere' }, /cannot read the SSH file .*nowhere from the inventory \(ENOENT\)/],
+    ['an invalid address', { host: '-oProxyCommand=id' }, /is not a valid SSH address/],
+    ['the wrong node', { node: 'pve3' }, /connected to pve2\.home\.example instead of pve3/],
     [
       'a missing path',
       { order: { kind: 'pct', args: [], paths: ['/usr', '/srv/no such folder'] } },
-      /there is no \/srv\/no such folder on pve2/,
+      /\/srv\/no such folder does not exist on pve2/,
     ],
   ];
   for (const [what, patch, why] of nothing)
@@ -439,7 +447,7 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
     assert.equal(silent.kind, 'not-sent');
     rmSync(join(bin, 'pct'));
     const result = await call();
-    assert.match('why' in result ? result.why : result.kind, /there is no pct on pve2/);
+    assert.match('why' in result ? result.why : result.kind, /pct not found on pve2/);
   });
 
   test('the result is unknown if the connection is lost', async () => {
@@ -462,7 +470,7 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
       { path: `${bin}:/usr/bin:/bin` },
     );
     // The script itself checks that `uname` prints the node's name.
-    assert.match('why' in result ? result.why : result.kind, /this is pve2\.home\.example, not/);
+    assert.match('why' in result ? result.why : result.kind, /connected to pve2\.home\.example instead of/);
     untouched();
     rmSync(join(bin, 'uname'));
     const own = await rootShell(

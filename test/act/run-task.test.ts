@@ -99,7 +99,7 @@ test('does not send a lost request a third time', async (t) => {
       times += 1;
       return Promise.reject(lost());
     }),
-    /connection lost; it is proven that no vzstop of CT 101 on pve1 was begun/,
+    /connection lost; verified that no vzstop of CT 101 on pve1 was started/,
   );
   assert.equal(times, 2);
   assert.equal(record.task, null);
@@ -174,7 +174,7 @@ test('keeps the request in the journal, and does not repeat it, while the node d
       assert.equal(error.outcome, 'unknown');
       assert.match(
         error.message,
-        /^ProxWarden does not know whether the vzstop of CT 101 on pve1 was carried out \(connection lost\)/,
+        /^cannot determine whether the vzstop of CT 101 on pve1 took effect \(connection lost\)/,
       );
       return true;
     },

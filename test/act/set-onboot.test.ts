@@ -99,7 +99,10 @@ for (const kind of ['dash', 'bash'])
 
     test('writes nothing if the file has changed or the node has no quorum', () => {
       writeFileSync(file, CONFIG);
-      assert.match(run(order(`${CONFIG}x`, false, NOTE)), /has been changed since\nproxwarden: not begun$/);
+      assert.match(
+        run(order(`${CONFIG}x`, false, NOTE)),
+        /has changed since it was read\nproxwarden: not begun$/,
+      );
       const members = readFileSync(join(root, '.members'), 'utf8');
       writeFileSync(join(root, '.members'), members.replace('"quorate": 1', '"quorate": 0'));
       assert.match(run(order(CONFIG, false, NOTE)), /pve2 has no quorum/);
@@ -112,12 +115,12 @@ for (const kind of ['dash', 'bash'])
       const members = readFileSync(join(root, '.members'), 'utf8');
       const called = (): string => readFileSync(join(bin, 'called'), 'utf8');
       writeFileSync(join(root, '.members'), `${members}"pve1": { "id": 1, "online": 0, "ip": "10.0.0.11"}`);
-      assert.match(run({ kind: 'disarm' }), /pve2 does not see all other nodes/);
+      assert.match(run({ kind: 'disarm' }), /pve2 cannot reach all other nodes/);
       writeFileSync(join(root, '.members'), `${members}"pve1": { "id": 1, "online": 1, "ip": "10.0.0.11"}`);
       const ha = join(root, 'ha');
       spawnSync('mkdir', [ha]);
       writeFileSync(join(ha, 'resources.cfg'), 'vm: 400\n\tstate started\n\nct: 102\n\tstate started\n');
-      assert.match(run({ kind: 'disarm' }), /has an entry of guest 102 on pve2/);
+      assert.match(run({ kind: 'disarm' }), /has an entry for guest 102 on pve2/);
       assert.throws(called, /ENOENT/);
       writeFileSync(join(ha, 'resources.cfg'), 'ct: 103\n\tstate disabled\n');
       assert.equal(run({ kind: 'disarm' }), 'proxwarden: ended 0');

@@ -36,7 +36,7 @@ test('waits until a guest with higher priority has started', async (t) => {
   assert.equal(said(), '');
   end();
   await bench.run(waiting);
-  assert.match(said() ?? '', /^others came first for 2\d s \(priority\)$/);
+  assert.match(said() ?? '', /^waited 2\d s for guests that start first \(priority\)$/);
 });
 
 test('does not wait for equal priority, other kinds of operation, or ended or abandoned operations', async (t) => {
@@ -55,5 +55,5 @@ test('does not wait for equal priority, other kinds of operation, or ended or ab
 test('stops waiting after ten minutes', async (t) => {
   const { bench, db, waits, said } = beside(t, 'start', 1);
   await bench.run(withHeartbeat({ ...bench.context, op: db }, waits));
-  assert.match(said() ?? '', /^db has not started within 10 min: it is waited for no more$/);
+  assert.match(said() ?? '', /^db did not start within 10 min; continuing without it$/);
 });

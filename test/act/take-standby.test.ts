@@ -66,7 +66,7 @@ async function taking(t: TestContext, seen: Partial<ObservedStandby> = {}): Prom
 
 test('one write, guarded by the config digest, sets the lineage, tags and network', async (t) => {
   const { context, written, take } = await taking(t, { tested: 'UPID:pve3:tested' });
-  assert.match(await take(), /^the standby CT 999100101 on pve3, which holds .*, is the next copy$/);
+  assert.match(await take(), /^using the standby CT 999100101 on pve3, restored from nas:backup\/\S+$/);
   assert.equal(written.length, 1);
   const [{ description = '', ...rest } = {}] = written;
   assert.deepEqual(rest, { tags: ['home', 'proxwarden'], nets: NETS, digest: 'd1' });
@@ -92,13 +92,13 @@ test('journals the standby’s test before the promotion, and the time of the pr
 test('a resumed promotion recognizes the promoted standby, and does not write again', async (t) => {
   const { written, take } = await taking(t);
   await take();
-  assert.match(await take(), /is the next copy$/);
+  assert.match(await take(), /^using the standby /);
   assert.equal(written.length, 1);
 });
 
 const UNUSABLE: readonly (readonly [string, Partial<ObservedStandby>, RegExp])[] = [
-  ['now contains another backup', { source: 'nas:backup/newer' }, /it holds nas:backup\/newer now/],
-  ['has been started', { startedSinceRestore: true }, /somebody has started it/],
+  ['now contains another backup', { source: 'nas:backup/newer' }, /it now contains nas:backup\/newer/],
+  ['has been started', { startedSinceRestore: true }, /it has been started/],
   ['has the network of another guest', { nets: { net0: 'hwaddr=BC:24:11:09:09:09' } }, /another/],
 ];
 for (const [what, seen, why] of UNUSABLE)
@@ -120,7 +120,7 @@ test('cancels the failover if another host has promoted the standby', async (t) 
   bench.pve.edit(vmid, { description: formatLineage(line) });
   await assert.rejects(
     take(),
-    (error) => error instanceof CancelledError && /has taken CT/.test(error.message),
+    (error) => error instanceof CancelledError && /is already using CT/.test(error.message),
   );
 });
 
@@ -165,7 +165,7 @@ test('a copy without the network of its original is not started', async (t) => {
   for (const nets of [{ net0: `hwaddr=${MAC},link_down=1` }, { net0: 'hwaddr=BC:24:11:09:09:09' }]) {
     const { context, api, take } = await taking(t);
     api.nets = () => Promise.resolve(nets);
-    await assert.rejects(take(), /does not have the network of its original/);
+    await assert.rejects(take(), /does not match the original's network config/);
     assert.equal(context.op.data.restored, false);
   }
 });
@@ -184,7 +184,7 @@ test('a missing backup does not block the promotion', async (t) => {
   const chosen = { ...action, volid: BACKUP, backupAt: NOW - 1 };
   assert.match(
     notedAs(await bench.run(protectStandbyBackup(context, chosen))).note,
-    /^not needed: the standby holds it/,
+    /^not needed, because the standby already contains the data/,
   );
   const { volid, backupAt } = context.op.data;
   assert.deepEqual([volid, backupAt], [BACKUP, NOW - 1]);

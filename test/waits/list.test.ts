@@ -75,7 +75,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/features/drill/act/agent-check.ts': poll('twenty seconds for each program', SCENARIOS),
   'lib/act/operation/config-lock.ts': poll('75 seconds', SCENARIOS),
   'lib/features/drill/act/drill.ts': poll('ten seconds', SCENARIOS),
-  'the value of --keep': poll('what --keep says', SCENARIOS),
+  'lib/features/drill/act/keep-for-inspection.ts': poll('the value of --keep', SCENARIOS),
   'lib/features/drill/act/yield-to-failover.ts': {
     limit: 'as long as the restore beside it',
     stop: 'ends with that restore',
@@ -87,8 +87,8 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/act/failover/in-place.ts': poll('three seconds', SCENARIOS),
   'lib/act/fence/watch-plugs.ts': poll('15 s between two readings of a plug', SCENARIOS),
   'lib/act/fence/lower-votes.ts': poll('30 s', SCENARIOS),
-  '15 s for a powered-off node to stop responding': poll(
-    '15 s for the silence of what is off',
+  'lib/act/fence/manual-power.ts': poll(
+    '15 s for a powered-off node to stop responding',
     'act/fence-by-hand.test.ts',
   ),
   'lib/act/run/watch-boot.ts': poll('15 min for a node to boot', SCENARIOS),
@@ -119,14 +119,14 @@ const WAITS: Readonly<Record<string, Listed>> = {
   ),
   'lib/act/copy/pct.ts': poll('until the task is listed, some seconds', 'act/pct.test.ts'),
   'lib/act/original/busy-vm.ts': poll('the guest’s rebootGrace', SCENARIOS),
-  'a start in progress, about a minute': poll('a start under way, a minute or so', 'act/reconcile.test.ts'),
+  'lib/act/original/returned.ts': poll('a start in progress, about a minute', 'act/reconcile.test.ts'),
   'lib/act/copy/dependencies.ts': poll('half an hour', SCENARIOS),
   'lib/act/copy/start-order.ts': poll('ten minutes', SCENARIOS),
   'lib/act/operation/slot-signal.ts': poll(
     'as long as operations of this run continue; an hour for a slot',
     'act/batch.test.ts',
   ),
-  'the value of --for, at most an hour': poll('what --for says, an hour at most', 'cli/again.test.ts'),
+  'lib/cli/run/repeat.ts': poll('the value of --for, at most an hour', 'cli/again.test.ts'),
   'lib/cli/session.ts': poll('a second', SCENARIOS),
   'lib/cli/terminal/watch.ts': {
     limit: 'none: interactive',
@@ -218,10 +218,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
     stop: 'the poll ends, and all its requests with it',
     tests: ['observe/silences.test.ts'],
   },
-  'four hours for a task, a minute without its status': poll(
-    'four hours for a task, a minute of silence about it',
-    'pve/task.test.ts',
-  ),
+  'lib/pve/task.ts': poll('four hours for a task, a minute without its status', 'pve/task.test.ts'),
   'lib/pve/http/tickets.ts': deadline('the call’s deadline', PEERS),
   'lib/pve/http/transport.ts': deadline('the call’s deadline', PEERS),
   'lib/state/durable.ts': regular,

@@ -111,7 +111,7 @@ const WAITS: readonly Wait[] = [
   {
     name: 'a call of the API',
     head: HTTP_HEAD,
-    says: /no (answer|connection) within 400 ms/,
+    says: /no (response|connection) within 400 ms/,
     ask: ({ port, limitMs, signal }, t) => {
       const api = client([`http://127.0.0.1:${port}`], { timeoutMs: limitMs });
       t.after(() => api.close());
@@ -134,7 +134,7 @@ const WAITS: readonly Wait[] = [
   {
     name: 'an endpoint view and a node reachability test',
     head: HTTP_HEAD,
-    says: /no (answer|connection) within \d s.*false/,
+    says: /no (response|connection) within \d s.*false/,
     ask: async ({ port, clock, signal }, t) => {
       const api = client([`http://127.0.0.1:${port}`], { clock });
       t.after(() => api.close());
@@ -146,7 +146,7 @@ const WAITS: readonly Wait[] = [
   {
     name: 'a login',
     head: HTTP_HEAD,
-    says: /gave no ticket within (3\d\d|400) ms|no (answer|connection) within 400 ms/,
+    says: /returned no ticket within (3\d\d|400) ms|no (response|connection) within 400 ms/,
     ask: ({ port, limitMs, signal }, t) => {
       const credentials = { kind: 'password', user: 'a@pve', password: env.PASSWORD } as const;
       const api = client([`http://127.0.0.1:${port}`], { timeoutMs: limitMs, credentials });
@@ -157,26 +157,26 @@ const WAITS: readonly Wait[] = [
   {
     name: 'an http check',
     head: HTTP_HEAD,
-    says: /no answer within 400 ms/,
+    says: /no response within 400 ms/,
     ask: ({ port, limitMs: timeoutMs, signal }) =>
       probe({ ...HTTP_PROBE, url: `http://127.0.0.1:${port}/`, body: 'never' }, { timeoutMs, signal }),
   },
   {
     name: 'the TLS handshake of an http check',
     head: TLS_HEAD,
-    says: /no answer within 400 ms/,
+    says: /no response within 400 ms/,
     ask: ({ port, limitMs: timeoutMs, signal }) =>
       probe({ ...HTTP_PROBE, url: `https://127.0.0.1:${port}/` }, { timeoutMs, signal }),
   },
   {
     name: 'an exec check',
-    says: /no answer within 400 ms|timed out after 800 ms/,
+    says: /no response within 400 ms|timed out after 800 ms/,
     ask: ({ program, limitMs: timeoutMs, signal }) =>
       probe({ kind: 'exec', path: program, args: [] }, { timeoutMs, signal }),
   },
   {
     name: 'a ping check',
-    says: /no answer within 400 ms/,
+    says: /no response within 400 ms/,
     ask: ({ folder, limitMs: timeoutMs, signal }) =>
       probe({ kind: 'ping', host: '10.255.255.1' }, { path: `${folder}:/usr/bin:/bin`, timeoutMs, signal }),
   },
@@ -200,7 +200,7 @@ const WAITS: readonly Wait[] = [
   {
     name: 'a plug',
     head: HTTP_HEAD,
-    says: /unknown.*no answer within.*does not take the order: no answer within 400 ms/,
+    says: /unknown.*no response within.*did not accept the command: no response within 400 ms/,
     ask: (asked, t) => {
       const { limitMs: timeoutMs } = asked;
       const status = { ...call(asked), field: 'ison', off: false };
@@ -211,7 +211,7 @@ const WAITS: readonly Wait[] = [
   {
     name: 'a Redfish controller',
     head: HTTP_HEAD,
-    says: /unknown.*no answer within.*does not switch off: no answer within 400 ms/,
+    says: /unknown.*no response within.*failed to power off the node: no response within 400 ms/,
     ask: (asked, t) => {
       const config = {
         driver: 'redfish',
@@ -226,7 +226,7 @@ const WAITS: readonly Wait[] = [
   },
   {
     name: 'a fence agent',
-    says: /unknown.*timed out after 400 ms.*does not switch off: timed out after 400 ms|unknown.*no answer/,
+    says: /unknown.*timed out after 400 ms.*failed to power off the node: timed out after 400 ms|unknown.*no response/,
     ask: (asked) => {
       const config = {
         driver: 'agent',
@@ -251,7 +251,7 @@ const WAITS: readonly Wait[] = [
   },
   {
     name: 'a root shell',
-    says: /"unknown".*no answer within 400 ms/,
+    says: /"unknown".*no response within 400 ms/,
     ask: ({ folder, limitMs: timeoutMs, signal }) =>
       rootShell(
         {
@@ -267,13 +267,13 @@ const WAITS: readonly Wait[] = [
   {
     name: 'a certificate',
     head: TLS_HEAD,
-    says: /cannot read the certificate.*no answer within 5 s/,
+    says: /cannot read the certificate.*no response within 5 s/,
     ask: ({ port, clock, signal }) => readCertificate(`https://127.0.0.1:${port}`, { clock, signal }),
   },
   {
     name: 'an ntfy target',
     head: HTTP_HEAD,
-    says: /was not told: no answer within 10 s/,
+    says: /cannot notify x \(ntfy\): no response within 10 s/,
     ask: (asked, t) =>
       deliver(
         {
@@ -289,7 +289,7 @@ const WAITS: readonly Wait[] = [
   {
     name: 'a mail server',
     head: '220 mail.example ESMTP\r\n',
-    says: /was not told: /,
+    says: /cannot notify x \(email\): /,
     ask: (asked, t) =>
       deliver(
         {
@@ -309,7 +309,7 @@ const WAITS: readonly Wait[] = [
   },
   {
     name: 'an exec notification target',
-    says: /was not told: timed out after 400 ms/,
+    says: /cannot notify x \(exec\): timed out after 400 ms/,
     ask: (asked, t) =>
       deliver(
         {
@@ -325,7 +325,7 @@ const WAITS: readonly Wait[] = [
   {
     name: 'a heartbeat monitor',
     head: HTTP_HEAD,
-    says: /the heartbeat was not heard: no answer within 5 s/,
+    says: /cannot send the heartbeat: no response within 5 s/,
     ask: async (asked, t) => {
       const heartbeat = createHeartbeat({
         listener: { kind: 'url', url: `http://127.0.0.1:${asked.port}` },
@@ -342,7 +342,7 @@ const WAITS: readonly Wait[] = [
   {
     name: 'the control endpoint of a lab',
     head: HTTP_HEAD,
-    says: /the lab \(process \d+\) doesn't answer: no answer within 15 s/,
+    says: /the lab \(process \d+\) does not respond: no response within 15 s/,
     ask: async ({ port, clock, signal }, t) => {
       const dir = await temporaryFolder(t);
       await createLabDirectory(dir);
@@ -474,7 +474,7 @@ describe('waits for a peer', { concurrency: 8 }, () => {
       const begins = performance.now();
       assert.match(
         await inTime(outcome(left(asked, t)), name),
-        /proxwarden: ended|"ended"|ended well|"ok":true/,
+        /proxwarden: ended|"ended"|1 of 1 succeeded|"ok":true/,
       );
       const tookMs = performance.now() - begins;
       process.kill(
@@ -504,7 +504,7 @@ describe('waits for a peer', { concurrency: 8 }, () => {
 async function givenUp(
   ask: (more: { timeoutMs: number; signal?: AbortSignal }) => Promise<unknown>,
 ): Promise<void> {
-  assert.match(await inTime(outcome(ask({ timeoutMs: LIMIT_MS })), 'it'), /no answer within 400 ms/);
+  assert.match(await inTime(outcome(ask({ timeoutMs: LIMIT_MS })), 'it'), /no response within 400 ms/);
   const controller = new AbortController();
   const work = outcome(ask({ timeoutMs: 60_000, signal: controller.signal }));
   controller.abort(new Error('stopped by SIGTERM'));

@@ -108,7 +108,7 @@ function assertSaid(said: string, { id, status }: Operation): void {
   if (status === 'done') {
     assert.deepEqual(
       [line, ...others],
-      ['proxwarden: interrupted; nothing was begun that is not in the journal'],
+      ['proxwarden: interrupted; any operation that had started is recorded in its journal'],
     );
     return;
   }
@@ -118,7 +118,7 @@ function assertSaid(said: string, { id, status }: Operation): void {
   );
   const next = /^ {2}→ the next `proxwarden check-and-failover` /m;
   if (status === 'running') assert.match(said, next);
-  else assert.match(line, /; (nothing of it goes on|the \w+ of CT \d+ on \w+ was stopped)$/);
+  else assert.match(line, /; (none of its tasks is running|the \w+ of CT \d+ on \w+ was stopped)$/);
 }
 
 /** Plays the story with a stop in each of these steps; each stop comes when the next run has reached its step. */
