@@ -58,7 +58,7 @@ test('the note lists every operation that relies on onboot=0, and the last one r
       bench.run(restoreOnbootByShell(context, { ...RECORD }, bench.api, ORIGINAL));
     assert.match(
       (await back()) ?? '',
-      other === '' ? /^restored onboot=1 on CT 101 on pve1$/ : /keeps onboot=0 because of op-other$/,
+      other === '' ? /^CT 101 on pve1 has onboot=1 again$/ : /keeps onboot=0 because of op-other$/,
     );
     assert.deepEqual(pve.config(101), before);
     assert.equal(await back(), null);
