@@ -68,7 +68,7 @@ test('a program that cannot be started yields a result with a reason', async (t)
     exitCode: null,
     stdout: '',
     stderr: '',
-    failure: 'not found, or the interpreter in its first line is not',
+    failure: 'not found (the file or its interpreter is missing)',
     notFound: true,
   });
   assert.equal((await execFile(request(plain))).failure, 'not executable');

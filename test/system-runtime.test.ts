@@ -185,7 +185,7 @@ test('ca: refuses a file that is missing or contains no certificate', async (t) 
   writeFileSync(junk, 'no certificate');
   await assert.rejects(
     runtime.dispatcher('https://127.0.0.1:1', { kind: 'ca', path: junk }),
-    (error) => error instanceof InputError && error.message.includes('holds no certificate'),
+    (error) => error instanceof InputError && error.message.includes('contains no PEM certificate'),
   );
 });
 

@@ -171,7 +171,7 @@ test('the workflows run in a separate inventory repository, with the installed p
         contexts: { 'github.event.workflow_run.pull_requests[0].number': '7' },
       });
       assert.equal(ran.code, 0, says(ran));
-      assert.match(ran.summary, /🔴 `with this change dns would wait for you when pve1 dies: /);
+      assert.match(ran.summary, /🔴 `with this change, dns would wait for you when pve1 dies: /);
       assert.deepEqual(github.writes.splice(0), ['POST /issues/7/comments']);
     },
   );
@@ -209,7 +209,7 @@ test('the workflows run in a separate inventory repository, with the installed p
       /^::error file=inventory\/%3A%3Aerror%3A%3Ax\.yaml,line=2,col=\d+,title=proxwarden validate::/m,
     );
     assert.match(ran.log, /^::stop-commands::([0-9a-f]{32})$[\s\S]*::error::x[\s\S]*^::\1::$/m);
-    assert.match(ran.log, /a pull request of a fork: its job may not comment/);
+    assert.match(ran.log, /cannot comment on a pull request from a fork/);
   });
 
   const dispatch = async (inputs: Record<string, string>): Promise<JobRan> =>
@@ -246,11 +246,11 @@ test('the workflows run in a separate inventory repository, with the installed p
       assert.match(shown.summary, /restore it on pve3 as CT 1000103/);
       assert.ok(shown.summary.includes(`mode \`planned\`, plan \`${id}\`, confirm \`db\``));
       for (const [wrong, why] of [
-        [{ confirm: 'dns' }, /type the guest's name/],
+        [{ confirm: 'dns' }, /enter the guest's name/],
         [{ mode: 'plan', confirm: 'db' }, /only shows/],
         [{ plan: '', backup: 'nas:backup/older.tar.zst' }, /a planned move uses a new backup/],
         [{ plan: emergency, confirm: 'db' }, /is not a planned move/],
-        [{ plan: '--resume', confirm: 'db' }, /not the id of a plan/],
+        [{ plan: '--resume', confirm: 'db' }, /invalid plan ID/],
         [{ container: '--help', confirm: '--help' }, /not the name of a guest/],
       ] as const) {
         const refused = await dispatch({ container: 'db', mode: 'planned', plan: id, ...wrong });
@@ -265,7 +265,7 @@ test('the workflows run in a separate inventory repository, with the installed p
       assert.match(done.log, /^::group::db: op-/m);
       const again = await dispatch({ container: 'db', mode: 'planned', plan: id, confirm: 'db' });
       assert.equal(again.code, 4, says(again));
-      assert.match(again.summary, /is stale: things have changed/);
+      assert.match(again.summary, /is stale because the situation has changed/);
     },
   );
 

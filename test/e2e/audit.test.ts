@@ -43,16 +43,16 @@ test('audit --with evaluates a change without running its hooks or contacting it
   assert.equal(ran.code, 3, told(ran));
   assert.match(
     ran.stdout,
-    /^with this change dns would no longer come back when pve1 dies: no node can take it: /m,
+    /^with this change, dns would no longer recover if pve1 failed: no target node is available \(/m,
   );
   assert.equal(heard, 0);
   assert.equal(existsSync(trace), false);
 
   const same = await stage.run('audit', '--with', stage.dir, '--markdown');
   assert.equal(same.code, 0, told(same));
-  assert.match(same.stdout, /This changes nothing in what comes back/);
+  assert.match(same.stdout, /This change does not affect which guests would recover/);
 
   const none = await stage.run('audit', '--with', 'no-such-version');
   assert.equal(none.code, 2, told(none));
-  assert.match(none.stderr, /no-such-version is neither a folder nor a version of /);
+  assert.match(none.stderr, /no-such-version is neither a directory nor a git revision of /);
 });

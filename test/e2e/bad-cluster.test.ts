@@ -33,7 +33,7 @@ describe('the API', { concurrency: 2 }, () => {
     const run = (...words: string[]): Promise<Ran> =>
       inProcess([...words, '--inventory', dir, '--state', stage.state, '--log-level', 'debug']);
     const says =
-      /the API(?: of cluster home)? refuses the token \(Authentication failed!\): check that lab@pve!proxwarden/g;
+      /the API(?: of cluster home)? rejects the token \(Authentication failed!\); check that lab@pve!proxwarden/g;
     for (const [words, code] of [
       [['check'], 5],
       [['check-and-failover'], 5],
@@ -64,7 +64,7 @@ describe('the API', { concurrency: 2 }, () => {
         at(closed),
         /cannot reach https:\/\/127\.0\.0\.1:\d+(?: of cluster home)?: connection refused/,
       ],
-      ['plain', at(plain), /cannot reach .*: it does not speak TLS \(HTTPS\) on that port/],
+      ['plain', at(plain), /cannot reach .*: the port does not use TLS \(HTTPS\)/],
       [
         'html',
         at(html),

@@ -93,7 +93,7 @@ describe('faulty endpoints among working ones', () => {
       requests.length = 0;
       const ran = await inProcess([command, '--inventory', dir, '--state', state]);
       assert.equal(ran.code, 0, told(ran));
-      assert.match(ran.stdout, /4 of 4 containers healthy|healthy/, told(ran));
+      assert.match(ran.stdout, /4 of 4 guests healthy|healthy/, told(ran));
       const lines = ran.stderr.trimEnd().split('\n');
       // Cron runs this command every minute, so it does not warn about failed endpoints.
       if (command === 'check-and-failover') assert.equal(ran.stderr, '');

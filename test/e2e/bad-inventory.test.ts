@@ -41,7 +41,7 @@ const MISTAKES: readonly (readonly [string, (yaml: string) => string, RegExp])[]
   [
     'a duplicate name',
     (y) => y.replace('  db:\n', '  dns:\n'),
-    /home\.yaml:\d+:3: containers\.dns: is given twice \(first in line \d+\)/,
+    /home\.yaml:\d+:3: containers\.dns: is defined twice \(first on line \d+\)/,
   ],
   [
     'an unknown key',
@@ -51,7 +51,7 @@ const MISTAKES: readonly (readonly [string, (yaml: string) => string, RegExp])[]
   [
     'an invalid duration',
     (y) => y.replace('interval: 10s', 'interval: a minute'),
-    /home\.yaml:\d+:13: defaults\.interval: is not a duration → write a whole number with a unit/,
+    /home\.yaml:\d+:13: defaults\.interval: is not a duration → use a whole number with a unit/,
   ],
   [
     'a literal secret',
@@ -78,21 +78,21 @@ test('reports all inventory problems at once, each with its position', async (t)
 test('refuses a missing or empty inventory directory, and honors PROXWARDEN_INVENTORY', async (t) => {
   const { dir, state } = inventory(t);
   const missing = join(dir, 'nowhere');
-  await refused({ dir: missing, state }, ['check'], 2, /nowhere: the inventory folder does not exist/);
+  await refused({ dir: missing, state }, ['check'], 2, /nowhere: the inventory directory does not exist/);
   mkdirSync(missing);
   await refused(
     { dir: missing, state },
     ['check'],
     2,
-    /nowhere: the inventory folder holds no \*\.yaml file/,
+    /nowhere: the inventory directory contains no \*\.yaml file/,
   );
   const ran = await inProcess(['validate'], { env: { PROXWARDEN_INVENTORY: dir } });
   assert.deepEqual(
     [ran.code, ran.stdout],
-    [0, '1 file, 1 cluster, 5 guests: 4 protected, 4 of them automatically\n'],
+    [0, '1 file, 1 cluster, 5 guests: 4 protected, 4 with automatic failover\n'],
   );
   const here = await inProcess(['validate'], { cwd: tmpdir() });
-  assertRefused(here, 2, /\/inventory: the inventory folder does not exist/);
+  assertRefused(here, 2, /\/inventory: the inventory directory does not exist/);
 });
 
 test('refuses names that are not in the inventory', async (t) => {
@@ -121,9 +121,9 @@ test('refuses names that are not in the inventory', async (t) => {
     place,
     ['check', '--cluster', 'away'],
     2,
-    /there is no cluster away in the inventory \(home\)/,
+    /unknown cluster away \(the inventory has home\)/,
   );
-  const node = /there is no node pve9 under nodes: in the inventory \(pve1, pve2, pve3\)/;
+  const node = /node pve9 is not in the inventory \(nodes: pve1, pve2, pve3\)/;
   await refused(place, ['fence', 'confirm', 'pve9'], 2, node);
   await refused(place, ['fence', 'status', 'pve9'], 2, node);
   await refused(place, ['fence', 'confirm'], 2, /which node\? `fence confirm NODE`/);
@@ -131,7 +131,7 @@ test('refuses names that are not in the inventory', async (t) => {
     place,
     ['fence', 'confirm', 'pve1'],
     2,
-    /does not take a person's word for pve1: add `- manual`/,
+    /does not allow manual fence confirmation for pve1; add `- manual`/,
   );
 });
 
@@ -148,25 +148,25 @@ test('refuses invalid flags and arguments', async (t) => {
     ['failover dns --resume nothing', /"nothing" is not an operation id; `proxwarden status` lists/],
     [
       'failover dns --resume op-20261122T231930-0519e2',
-      /there is no operation op-20261122T231930-0519e2 in /,
+      /operation op-20261122T231930-0519e2 was not found in /,
     ],
-    ['failover dns --plan abcdef123456 --to pve2', /--plan and --to don't go together/],
-    ['failover dns --plan abcdef123456 --backup x', /--plan and --backup don't go together/],
+    ['failover dns --plan abcdef123456 --to pve2', /--plan and --to cannot be combined/],
+    ['failover dns --plan abcdef123456 --backup x', /--plan and --backup cannot be combined/],
     ['failover dns --to', /--to needs a value \(see `proxwarden failover --help`\)/],
-    ['failover', /something is missing: proxwarden failover NAME/],
-    ['restore dns --vmid some', /--vmid needs a whole number from 100 to 999999999/],
-    ['restore dns --vmid 99', /--vmid needs a whole number from 100 to 999999999/],
+    ['failover', /missing argument; usage: proxwarden failover NAME/],
+    ['restore dns --vmid some', /--vmid must be an integer from 100 to 999999999/],
+    ['restore dns --vmid 99', /--vmid must be an integer from 100 to 999999999/],
     ['check --verbose', /there is no argument or flag: --verbose \(see `proxwarden check --help`\)/],
     ['ack dns web', /there is no argument or flag: web/],
-    ['fence cut pve1', /action can't be "cut"; it is one of status, test, confirm, off, on/],
-    ['check --log-level loud', /log-level can't be "loud"; it is one of error, warn, info, debug/],
+    ['fence cut pve1', /invalid action "cut"; choose from status, test, confirm, off, on/],
+    ['check --log-level loud', /invalid log-level "loud"; choose from error, warn, info, debug/],
   ];
   for (const [line, says] of wrong) await refused(place, line.split(' '), 2, says);
   await refused(
     place,
     ['failover', 'dns', '--plan', 'abcdef123456'],
     4,
-    /there is no plan abcdef123456; run `proxwarden check` and/,
+    /plan abcdef123456 does not exist; run `proxwarden check`, then/,
   );
 });
 
@@ -176,7 +176,7 @@ test('refuses a token that is missing, malformed or readable by other users', as
     place,
     ['check'],
     2,
-    /the secret file .*\.lab\/token does not exist\n {2}→ create it with the secret/,
+    /the secret file .*\.lab\/token does not exist\n {2}→ create the file with mode 600 and the secret/,
   );
   mkdirSync(join(place.dir, '.lab'));
   const token = join(place.dir, '.lab', 'token');

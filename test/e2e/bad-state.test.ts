@@ -29,7 +29,7 @@ describe('the state directory', { concurrency: 3 }, () => {
     // test/state/versions has other broken files.
     const broken: readonly (readonly [string, RegExp])[] = [
       [text.slice(0, 200), /state file .*state\.json is corrupt/],
-      [text.replace('"version": 1', '"version": 2'), /state\.json was written by a newer ProxWarden/],
+      [text.replace('"version": 1', '"version": 2'), /state\.json was written by a newer version of ProxWarden/],
     ];
     for (const [wrong, says] of broken) {
       writeFileSync(file, wrong);
@@ -73,7 +73,7 @@ describe('the state directory', { concurrency: 3 }, () => {
     assertRefused(
       linked,
       2,
-      /the state folder .*link is a symbolic link; name the folder itself with --state/,
+      /the state directory .*link is a symbolic link; specify its target with --state/,
     );
     chmodSync(stage.state, 0o777);
     assertRefused(await stage.run('check'), 2, /can be written by other users \(mode 777\).*chmod go-w/);

@@ -16,10 +16,10 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
     assert.equal(node.code, 4, told(node));
     assert.match(
       node.stderr,
-      /^proxwarden: web is not failed over: target: .*there is no node pve9 in cluster home\n/,
+      /^proxwarden: web was not failed over: target: .*there is no node pve9 in cluster home\n/,
     );
     const restore = await stage.run('restore', 'web', '--to', 'pve9', '--vmid', '901');
-    assertRefused(restore, 4, /web can't be restored: home\/pve9: there is no node pve9 in cluster home/);
+    assertRefused(restore, 4, /cannot restore web: home\/pve9: there is no node pve9 in cluster home/);
     const run = async (dir: string, ...words: string[]): Promise<Ran> =>
       inProcess([...words, '--inventory', dir, '--state', stage.state]);
     const nowhere = stage.inventory('nowhere', (yaml) => yaml.replace('storage: nas', 'storage: nowhere'));
@@ -69,7 +69,7 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
     assert.equal(nothing.code, 4, told(nothing));
     assert.match(nothing.stderr, /backup: no usable backup of CT 101 on local/);
     const bad = await run(strict, '--backup', volid, '--accept-data-loss', '26');
-    assertRefused(bad, 2, /--accept-data-loss 26 is not a duration\n {2}→ write a whole number with a unit/);
+    assertRefused(bad, 2, /--accept-data-loss 26 is not a duration\n {2}→ use a whole number with a unit/);
     assert.deepEqual(await tasksOf(stage), []);
     const done = await run(strict, '--backup', volid, '--accept-data-loss', age);
     assert.equal(done.code, 0, told(done));
@@ -89,7 +89,7 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
     });
     assert.equal((await stage.run('check-and-failover')).code, 0);
     const by = await stage.run('restore', 'dns', '--to', 'pve2', '--vmid', '1000101');
-    assertRefused(by, 4, /dns can't be restored: home\/pve2: vmid 1000101 is taken by stranger on pve3/);
+    assertRefused(by, 4, /cannot restore dns: home\/pve2: vmid 1000101 is taken by stranger on pve3/);
     const planned = await stage.run('failover', 'dns', '--planned');
     assert.equal(planned.code, 0, told(planned));
     assert.match(planned.stdout, /^dns runs on pve2 as CT 2000101\n$/);
@@ -113,7 +113,7 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
 
   test('a plan that is expired, stale or from another inventory is refused', async (t) => {
     const stage = await openInside(t, { speed: 20 });
-    assertRefused(await stage.run('decide'), 5, /nobody has looked yet, says /);
+    assertRefused(await stage.run('decide'), 5, /no poll has been recorded in \S+ yet/);
     assert.equal((await stage.run('check-and-failover')).code, 0);
     await stage.nodeDies('pve1');
     await sleep(600);
@@ -135,9 +135,9 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
     assertRefused(
       foreign,
       4,
-      /plan \w+ was made from another inventory\n  → run `proxwarden check` and `proxwarden decide` again/,
+      /plan \w+ is stale because the inventory has changed\n  → run `proxwarden check` and `proxwarden decide` again/,
     );
-    assertRefused(await stage.run('failover', 'db', '--plan', id), 4, /plan \w+ does nothing with db/);
+    assertRefused(await stage.run('failover', 'db', '--plan', id), 4, /plan \w+ has no action for db/);
     const file = join(stage.state, 'plans', `${id}.json`);
     const text = readFileSync(file, 'utf8');
     const edited = z.looseObject({ expiresAt: z.number() }).parse(JSON.parse(text));
@@ -155,7 +155,7 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
     assertRefused(
       stale,
       4,
-      /plan \w+ is stale: things have changed \(dns: nothing to do: .*\n {2}→ run `proxwarden check` and `proxwarden decide`/,
+      /plan \w+ is stale because the situation has changed \(dns: nothing to do: .*\n {2}→ run `proxwarden check` and `proxwarden decide`/,
     );
     assert.deepEqual(await tasksOf(stage).then((all) => all.filter((task) => !task.startsWith('vzstart'))), [
       'startall ',

@@ -43,16 +43,16 @@ test('an invalid inventory is reported once, and commands fall back to the last 
   const broken = await stage.run('check-and-failover');
   assert.equal(broken.code, 2, told(broken));
   assert.match(broken.stderr, /^proxwarden: .*home\.yaml:\d+:5: containers\.wiki\.vmdi: is an unknown key/m);
-  assert.match(broken.stderr, /stay protected: dns, db, web\. Only watched: wiki \(/);
-  assert.match(broken.stdout, /^4 of 4 containers healthy/);
+  assert.match(broken.stderr, /Still protected: dns, db, web\. Only watched: wiki \(/);
+  assert.match(broken.stdout, /^4 of 4 guests healthy/);
   assert.equal(heard.length, 1);
-  assert.match(heard[0] ?? '', /^the inventory is broken: .*home\.yaml:\d+:5: containers\.wiki\.vmdi/);
+  assert.match(heard[0] ?? '', /^the inventory is invalid: .*home\.yaml:\d+:5: containers\.wiki\.vmdi/);
   assert.equal((await stage.run('check-and-failover')).code, 2);
   assert.equal(heard.length, 1, 'the alert must not be repeated');
 
   const seen = await stage.run('status');
   assert.equal(seen.code, 2, told(seen));
-  assert.match(seen.stderr, /^proxwarden: .*vmdi: is an unknown key[^]*by the last valid inventory/);
+  assert.match(seen.stderr, /^proxwarden: .*vmdi: is an unknown key[^]*based on the last valid inventory/);
   assert.match(seen.stdout, /^dns +protect +healthy/m);
   const program = await stage.run('status', '--json');
   assert.deepEqual([program.code, program.stdout], [2, ''], told(program));
@@ -61,7 +61,7 @@ test('an invalid inventory is reported once, and commands fall back to the last 
   assert.equal(held.code, 0, told(held));
   assert.match(
     held.stderr,
-    /the inventory is broken \(.*home\.yaml:\d+\): ProxWarden goes by the last valid one/,
+    /the inventory is invalid \(.*home\.yaml:\d+\); ProxWarden uses the last valid one/,
   );
   assert.equal((await stage.run('maintenance', 'end', 'dns')).code, 0);
   assert.equal((await stage.run('ack', 'dns')).code, 0);
@@ -76,8 +76,8 @@ test('an invalid inventory is reported once, and commands fall back to the last 
   rmSync(people);
   heard.length = 0;
   for (let run = 0; run < 2; run += 1)
-    assertRefused(await stage.run('check-and-failover'), 2, /the inventory folder holds no \*\.yaml file/);
+    assertRefused(await stage.run('check-and-failover'), 2, /the inventory directory contains no \*\.yaml file/);
   assert.equal(heard.length, 1);
-  assert.match(heard[0] ?? '', /^the inventory is gone: /);
-  assertRefused(await stage.run('maintenance', 'dns', '--for', '1h'), 2, /holds no \*\.yaml file/);
+  assert.match(heard[0] ?? '', /^the inventory is missing: /);
+  assertRefused(await stage.run('maintenance', 'dns', '--for', '1h'), 2, /contains no \*\.yaml file/);
 });

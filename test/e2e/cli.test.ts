@@ -26,11 +26,11 @@ describe('the command line', { concurrency: 3 }, () => {
     });
 
   test('a missing command, an unknown command or an unknown flag exits 2 with one line', async () => {
-    assertRefused(await proxwarden([]), 2, /a command is needed \(see `proxwarden --help`\)/);
+    assertRefused(await proxwarden([]), 2, /missing command \(see `proxwarden --help`\)/);
     assertRefused(
       await proxwarden(['chekc']),
       2,
-      /there is no command chekc: did you mean check\? \(see `proxwarden --help`\)/,
+      /unknown command chekc: did you mean check\? \(see `proxwarden --help`\)/,
     );
     assertRefused(await proxwarden(['--frobnicate']), 2, /--help/);
     assertRefused(
@@ -115,7 +115,7 @@ describe('the command line', { concurrency: 3 }, () => {
     await once(child, 'close');
     const lines = seen.replaceAll('\r', '').split('\n');
     assert.ok(lines.includes('  --accept-data-loss  the maximum age of that backup, for'), seen);
-    assert.match(seen, /proxwarden: there is no command nonsense/);
+    assert.match(seen, /proxwarden: unknown command nonsense/);
     // oxlint-disable-next-line no-control-regex
     assert.doesNotMatch(seen, /\u001b\[\d*m/);
     for (const line of lines)

@@ -58,7 +58,7 @@ test('doctor checks the example cluster, and reports an unsafe or rejected token
   const open = await stage.run('doctor');
   chmodSync(token, 0o600);
   assert.equal(open.code, 1, told(open));
-  assert.match(open.stdout, /FAIL {2}credential-unusable: [^]*can be read by others[^]*chmod 600/);
+  assert.match(open.stdout, /FAIL {2}credential-unusable: [^]*is accessible to other users[^]*chmod 600/);
 
   writeFileSync(token, 'lab@pve!proxwarden=11111111-2222-3333-4444-555555555555\n');
   const refused = await stage.run('doctor');
@@ -67,7 +67,7 @@ test('doctor checks the example cluster, and reports an unsafe or rejected token
 
   const blind = await stage.run('audit');
   assert.equal(blind.code, 1, told(blind));
-  assert.match(blind.stderr, /no cluster can be seen/);
+  assert.match(blind.stderr, /no cluster is reachable with quorum/);
 
   const none = await stage.run('doctor', 'nosuch');
   assert.equal(none.code, 2, told(none));

@@ -69,7 +69,7 @@ describe('init', { concurrency: 3 }, () => {
     assertRefused(
       await inProcess(words, options),
       2,
-      /the inventory has all guests of home that it can have; nothing was written/,
+      /found no new guest to add in home; nothing was written/,
     );
     assert.equal(readFileSync(join(dir, 'home.yaml'), 'utf8'), text);
   });
@@ -92,29 +92,29 @@ describe('init', { concurrency: 3 }, () => {
       ['init', '--output', dir],
       [
         [/Address of one node/, 'not an address!'],
-        [/That is not an address[^]*Address of one node/, `${endpoints[0]}/#v1:0:18:4`],
-        [/Is it the same there\? \[yes\/no\]/, 'yes'],
-        [/Password of root@pam, or a token \(it is not shown\)/, 'a typing error'],
+        [/Invalid address[^]*Address of one node/, `${endpoints[0]}/#v1:0:18:4`],
+        [/Does the fingerprint match\? \[yes\/no\]/, 'yes'],
+        [/Password of root@pam, or an API token \(not shown\)/, 'a typing error'],
         [
-          /does not take that for the password of root@pam[^]*or a token/,
+          /rejected the password of root@pam[^]*or an API token/,
           stage.secret.replace(/.$/, (last) => (last === '0' ? '1' : '0')),
         ],
-        [/That is the secret of a token\. Whose\? \[proxwarden@pve!cli\]/, 'lab@pve!proxwarden'],
-        [/refuses the token[^]*or a token/, stage.secret],
-        [/That is the secret of a token\. Whose\?/, 'lab@pve!proxwarden'],
-        [/File for the token, mode 600 .*home\.token\]/, file],
+        [/You entered a token secret\. Token ID: \[proxwarden@pve!cli\]/, 'lab@pve!proxwarden'],
+        [/rejects the token[^]*or an API token/, stage.secret],
+        [/You entered a token secret\. Token ID:/, 'lab@pve!proxwarden'],
+        [/File to store the token in \(mode 600\) .*home\.token\]/, file],
         [/Where should alerts go\? \[none\] /, ''],
         [/Add smart plugs now\? \[no\] /, ''],
-        [/Mend it now\? \[yes\]/, 'no'],
-        [/Show the command that installs it\? \[yes\] /, ''],
-        [/Shall it act by itself from now on\? \[no\]/, 'yes'],
+        [/Fix this now\? \[yes\]/, 'no'],
+        [/Show the command that installs the boot hold\? \[yes\] /, ''],
+        [/Enable automatic failover\? \[no\]/, 'yes'],
       ],
       { cwd: stage.folder },
     );
     assert.equal(code, 0, screen);
     assert.ok(screen.includes(pin.slice(0, 48)) && screen.includes(pin.slice(48)), screen);
     assert.ok(!screen.includes(stage.secret.slice(0, 8)), 'the secret was echoed');
-    assert.match(screen, /wrote asked\/home\.yaml[^]*wrote .*home\.token: the API token, mode 600/);
+    assert.match(screen, /wrote asked\/home\.yaml[^]*wrote the API token to .*home\.token \(mode 600\)/);
     assert.equal(readFileSync(file, 'utf8'), `${literal}\n`);
     assert.equal(statSync(file).mode & 0o777, 0o600);
     const inventory = loadInventory(dir, { env: {} });
@@ -129,12 +129,12 @@ describe('init', { concurrency: 3 }, () => {
     if (!haveTerminal) return t.skip('needs `script` to create a terminal');
     const dir = folder('interrupted');
     const words = ['init', '--output', dir, '--endpoint', endpoints[0] ?? '', '--fingerprint', pin];
-    const where = /or a token/;
+    const where = /or an API token/;
     for (const answers of [
       [[where, '\u0003']],
       [
         [where, token],
-        [/looking at some/, '\u0003'],
+        [/scanning well-known ports/, '\u0003'],
       ],
     ] satisfies [RegExp, string][][]) {
       const ran = await talk(words, answers, { cwd: stage.folder });

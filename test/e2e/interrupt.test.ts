@@ -47,7 +47,7 @@ async function stopAt(
 }
 
 const INTERRUPTED =
-  /proxwarden: (op-\S+) \((\w+)\) was interrupted after [a-z ]+; its progress is in the journal(?:, the \w+ of CT \d+ on pve\d goes on meanwhile)?\n {2}→ the next `proxwarden check-and-failover` goes on with it, or `proxwarden failover \2 --resume \1`\n$/;
+  /proxwarden: (op-\S+) \((\w+)\) was interrupted after [a-z ]+; its progress is in the journal(?:, and the \w+ of CT \d+ on pve\d is still running)?\n {2}→ the next `proxwarden check-and-failover` resumes it; to resume it now, run `proxwarden failover \2 --resume \1`\n$/;
 
 /** Only the interrupted command needs a separate process. waits/steps.test.ts covers each step of every operation. */
 describe('an interrupted process', { concurrency: 3 }, () => {
@@ -66,13 +66,13 @@ describe('an interrupted process', { concurrency: 3 }, () => {
     assert.ok(stopped.tookMs < AT_ONCE_MS, `${Math.round(stopped.tookMs)} ms after ${told}`);
     const [, id = ''] = INTERRUPTED.exec(stopped.stderr) ?? assert.fail(told);
     const status = await stage.run('status', 'web');
-    assert.match(status.stdout, /failover under way: /, told);
+    assert.match(status.stdout, /failover in progress: /, told);
     // A second operation cannot start before the first has ended.
     const second = await stage.run('failover', 'web', '--planned');
     assert.equal(second.code, 75, second.stderr);
     const resumed = await stage.run('failover', 'web', '--resume', id);
     const all = `${told}--- resumed:\n${resumed.stdout}${resumed.stderr}`;
-    assert.match(resumed.stderr, new RegExp(`web: ${id} goes on after `), all);
+    assert.match(resumed.stderr, new RegExp(`web: ${id} resumed after `), all);
     assert.match(resumed.stderr, new RegExp(`web: ${id} done: web runs on `), all);
     assert.deepEqual(stage.running(), ['db', 'dns', 'web', 'wiki'], all);
     assert.deepEqual(stage.lab.violations, [], all);
@@ -94,12 +94,12 @@ describe('an interrupted process', { concurrency: 3 }, () => {
     assert.match(first.stderr, /\(dns\) was interrupted after /);
     assert.ok(first.tookMs < AT_ONCE_MS, `${first.tookMs}`);
     const second = await inProcess(['check-and-failover', ...places(stage)], {
-      watch: (said, stop) => /dns: op-\S+ goes on after /.test(said) && stop(),
+      watch: (said, stop) => /dns: op-\S+ resumed after /.test(said) && stop(),
     });
     assert.equal(second.code, 1, second.stderr);
     assert.match(
       second.stderr,
-      /\(dns\) was interrupted after .*; its progress is in the journal(?:, the .* goes on meanwhile)?\n/,
+      /\(dns\) was interrupted after .*; its progress is in the journal(?:, and the .* is still running)?\n/,
     );
     for (let n = 0; n < 6 && stage.running().join() !== 'db,dns,web,wiki'; n += 1)
       await stage.run('check-and-failover');
@@ -124,7 +124,7 @@ describe('an interrupted process', { concurrency: 3 }, () => {
     });
     under.abort();
     assert.equal(stopped.code, 1, stopped.stderr);
-    assert.match(stopped.stderr, /web: interrupted: the vzdump of CT \d+ on pve\d is being stopped/);
+    assert.match(stopped.stderr, /web: interrupted, stopping the vzdump of CT \d+ on pve\d/);
     assert.match(
       stopped.stderr,
       /proxwarden: op-\S+ \(web\) was interrupted; the vzdump of CT \d+ on pve\d was stopped\n$/,
@@ -166,7 +166,7 @@ describe('an interrupted process', { concurrency: 3 }, () => {
     });
     const tookMs = performance.now() - sent.at;
     assert.equal(stopped.code, 1, stopped.stdout + stopped.stderr);
-    assert.equal(stopped.stderr, 'proxwarden: interrupted; nothing was begun that is not in the journal\n');
+    assert.equal(stopped.stderr, 'proxwarden: interrupted; any operation that had started is recorded in its journal\n');
     assert.ok(tookMs < AT_ONCE_MS, `${tookMs}`);
   });
 
@@ -175,7 +175,7 @@ describe('an interrupted process', { concurrency: 3 }, () => {
     const tmp = mkdtempSync(join(tmpdir(), 'proxwarden-e2e-demo-'));
     const stopped = await stopAt(
       (meanwhile) => proxwarden(['demo'], { meanwhile, env: { TMPDIR: tmp } }),
-      /Node pve1 dies/,
+      /Node pve1 loses power/,
       'SIGINT',
     );
     assert.equal(stopped.code, 1, stopped.stderr);

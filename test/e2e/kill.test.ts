@@ -53,7 +53,7 @@ const kills = Array.from({ length: KILLS }, (_, n) => {
   if (!SOAK) return [{ since: / started/, ms: OPERATION_MS / 2 }];
   if (n === 0) return [{ since: /^/, ms: random() * 300 }];
   const first = { since: / started/, ms: ((n - 1 + random()) / (KILLS - 1)) * OPERATION_MS };
-  const second = { since: / goes on after /, ms: (random() * OPERATION_MS) / 2 };
+  const second = { since: / resumed after /, ms: (random() * OPERATION_MS) / 2 };
   return n % 3 === 2 ? [first, second] : [first];
 });
 
@@ -81,7 +81,7 @@ describe('kill -9 at random instants', { concurrency: 3 }, () => {
             'check-and-failover',
           ),
         );
-      if ((await stage.run('status', 'web')).stdout.includes('failover under way')) hits += 1;
+      if ((await stage.run('status', 'web')).stdout.includes('failover in progress')) hits += 1;
       const there = (): boolean => stage.running().join() === 'db,web,wiki';
       for (let n = 0; n < RUNS_MAX; n += 1) {
         await sleep(600);

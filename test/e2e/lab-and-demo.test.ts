@@ -16,20 +16,20 @@ test('the demo shows a failover in less than a minute and exits 0', async () => 
   assert.ok(ran.ms < 60_000, `${Math.round(ran.ms)} ms`);
   const scenes = [...ran.stdout.matchAll(/^── (.+?) ─/gm)].map((match) => match[1]);
   assert.deepEqual(scenes, [
-    'Three nodes of Proxmox VE 9.1, four containers and a virtual machine, all is well',
-    'Node pve1 dies: power loss. It held dns, web and homeassistant',
-    'Cron calls check-and-failover; three failures in a row are needed',
-    'The services answer again, from other nodes',
-    'Somebody switches pve1 on again, and the old copies with it',
-    'What happened',
+    'A healthy Proxmox VE 9.1 cluster: three nodes, four containers and one VM',
+    'Node pve1 loses power. It was running dns, web and homeassistant',
+    'Cron runs check-and-failover; a failover needs three consecutive failures',
+    'The services are up again on other nodes',
+    'pve1 is powered on again, with the originals still on its disk',
+    'Timeline',
   ]);
   for (const n of [1, 2, 3])
     assert.match(ran.stderr, new RegExp(`dns: unhealthy ${n}/3: node pve1 is offline`));
-  assert.match(ran.stderr, /pass {2}backup {3}\S+, 4 h old: what was written since is lost/);
+  assert.match(ran.stderr, /pass {2}backup {3}\S+, 4 h old; data written since then is lost/);
   assert.match(ran.stderr, /dns: the older CT 101 on pve1 is back/);
   assert.match(ran.stdout, /^GUEST +DETECTED +DECIDED +RESTORED +VERIFIED +DATA LOST +MOVED\ndns +\+/m);
   assert.match(ran.stdout, /^homeassistant .* pve1\/105 → pve[23]\/1000105$/m);
-  assert.match(ran.stdout, /Never two copies at once: the lab recorded no violation\./);
+  assert.match(ran.stdout, /No split-brain: no guest ever ran twice at the same time\./);
   // The demo doesn't report a wait that only repeats the count above it.
   assert.doesNotMatch(ran.stderr, /: wait: /);
   assert.match(ran.stdout, /^5 of 5 guests healthy$/m);
@@ -60,7 +60,7 @@ test('the lab starts in the background, simulates faults and stops', async (t) =
   assertRefused(
     await type('lab status'),
     2,
-    /no lab is running for .*inventory\/example\n {2}→ Start one with/,
+    /no lab is running for .*inventory\/example\n {2}→ start one with/,
   );
   const up = await type('lab up --background --speed 20');
   assert.equal(up.code, 0, told(up));
@@ -68,7 +68,7 @@ test('the lab starts in the background, simulates faults and stops', async (t) =
     up.stdout,
     /^the lab is up \(pid \d+\): three nodes of Proxmox VE \d\.\d\n {2}API {4}https:\/\/127\.0\.0\.1:18006 .*\n {2}token {2}\/.*\/\.lab\/token\n.*\n {2}export PROXWARDEN_INVENTORY=\/.*\/inventory\/example\n/,
   );
-  assertRefused(await type('lab up --background'), 75, /a lab is running for .* already/);
+  assertRefused(await type('lab up --background'), 75, /a lab is already running for /);
   assert.equal((await type('lab up')).code, 75);
   assert.match(await ok('check --inventory inventory/example'), /^dns +protect +healthy/m);
   const report = z.looseObject({
@@ -77,7 +77,7 @@ test('the lab starts in the background, simulates faults and stops', async (t) =
   });
   const status = async () => report.parse(JSON.parse(await ok('lab status --json')));
   assert.deepEqual([(await status()).nodes.length, (await status()).containers.length], [3, 5]);
-  assert.match(await ok('lab status'), /^pve1 +on +up +up +yes$[^]*rule 1 \(never two\): no violation$/m);
+  assert.match(await ok('lab status'), /^pve1 +on +up +up +yes$[^]*no split-brain recorded$/m);
   assert.match(await ok('lab break web'), /web/);
   assert.equal((await type('check web --inventory inventory/example')).code, 3);
   assert.match(await ok('lab mend web'), /web/);
@@ -99,7 +99,7 @@ test('the lab starts in the background, simulates faults and stops', async (t) =
   assert.equal(codes.at(-1), 3, codes.join(' '));
   await ok('lab revive pve1');
   assertRefused(await type('lab kill pve9'), 2, /pve9/);
-  assertRefused(await type('lab kill'), 2, /`lab kill` what\? Name a node, a guest or a storage/);
+  assertRefused(await type('lab kill'), 2, /`lab kill` needs the name of a node, a guest or a storage/);
   assert.ok(existsSync(join(clone, 'inventory', 'example', '.lab', 'state')));
   await ok('lab down');
   assert.equal((await type('lab status')).code, 2);
@@ -115,7 +115,7 @@ test('the lab refuses an inventory of a real cluster, and creates its own if the
   const mine = join(folder, 'mine');
   mkdirSync(mine);
   writeFileSync(join(mine, 'home.yaml'), 'cluster: home\n');
-  const refused = /mine is not an inventory for the lab: no file in it uses file:\.lab\/token\n {2}→ /;
+  const refused = /mine is not a lab inventory, because none of its files uses file:\.lab\/token\n {2}→ /;
   assertRefused(await proxwarden(['lab', 'up', '--inventory', mine]), 2, refused);
   assertRefused(await proxwarden(['lab', 'up'], { env: { PROXWARDEN_INVENTORY: mine } }), 2, refused);
   assert.ok(!existsSync(join(mine, '.lab')));
@@ -133,5 +133,5 @@ test('the lab refuses an inventory of a real cluster, and creates its own if the
   assert.match((await proxwarden(['check'], { env })).stdout, /^dns +protect +healthy/m);
   assert.equal((await proxwarden(['lab', 'down'], { env })).code, 0);
   const other = portBase === 30_000 ? 31_000 : 30_000;
-  assertRefused(await up('--port-base', String(other)), 2, /is for the port base \d+, not 3\d000\n {2}→ /);
+  assertRefused(await up('--port-base', String(other)), 2, /uses the port base \d+, not 3\d000\n {2}→ /);
 });

@@ -43,5 +43,5 @@ test('in a two-node lab, guests fail over to pve2 after pve1 is powered off', as
   assert.match(said, /dns runs on pve2 as CT 1000101/);
   assert.match(said, /web runs on pve2 as CT 1000102/);
   const truth = await type('lab status');
-  assert.match(truth.stdout, /never two\): no violation/);
+  assert.match(truth.stdout, /no split-brain recorded/);
 });

@@ -53,15 +53,15 @@ test('init installs a working service that runs as a dedicated user', able, asyn
     ['init'],
     [
       [/Address of one node.*: /, `pve1.home.arpa:${stage.portBase + 6}`],
-      [/Is it the same there\? \[yes\/no\] /, 'yes'],
+      [/Does the fingerprint match\? \[yes\/no\] /, 'yes'],
       [/Password of root@pam.*: /, root],
-      [/Make it\? \[yes\] /, ''],
+      [/Apply these changes\? \[yes\] /, ''],
       [/Where should alerts go\? \[none\] /, ''],
       [/Add smart plugs now\? \[no\] /, ''],
-      [/Try it now\? \[yes\] /, ''],
-      [/Show the command that installs it\? \[yes\] /, 'no'],
-      [/Install it\? \[yes\] /, ''],
-      [/Shall it act by itself from now on\? \[no\] /, ''],
+      [/Run the test restore now\? \[yes\] /, ''],
+      [/Show the command that installs the boot hold\? \[yes\] /, 'no'],
+      [/Install the service\? \[yes\] /, ''],
+      [/Enable automatic failover\? \[no\] /, ''],
     ],
     {
       cwd: stage.folder,
@@ -73,7 +73,7 @@ test('init installs a working service that runs as a dedicated user', able, asyn
   assert.equal(code, 0, screen);
   assert.match(
     screen,
-    /\nready: 4 of 4, by hand until you say so\nNo alert target is set.*\n(?!Nothing watches them)/,
+    /\n4 of 4 guests are ready\. Automatic failover is off\.\nNo notification target is set.*\n(?!The guests are not monitored)/,
   );
   for (const name of ['proxwarden.service', 'proxwarden.timer'])
     assert.ok(existsSync(at('etc', 'systemd', 'system', name)), screen);
@@ -85,7 +85,7 @@ test('init installs a working service that runs as a dedicated user', able, asyn
     stdio: ['ignore', 'pipe', 'inherit'],
     timeout: 60_000,
   });
-  assert.match(await text(child.stdout), /^4 of 4 containers healthy$/m);
+  assert.match(await text(child.stdout), /^4 of 4 guests healthy$/m);
   // The command that messages name works in any directory, and finds the inventory.
   const status = ['-m', 'sh', '-c', `${ENTER.replace(/^PATH=.*\n$/m, '')}cd / && proxwarden status`];
   const person = spawn('unshare', status, {

@@ -31,27 +31,27 @@ for (const pve of [8, 9] as const)
     const folders = ['--inventory', at('new'), '--state', at('kept')];
     const answers: [RegExp, string][] = [
       [/Address of one node.*: /, `127.0.0.1:${stage.portBase + 6}`],
-      [/Is it the same there\? \[yes\/no\] /, 'yes'],
+      [/Does the fingerprint match\? \[yes\/no\] /, 'yes'],
       [/Password of root@pam.*: /, root],
-      [/Storage of the backups \(nas, old-nas\) \[nas\] /, ''],
-      [/Storage for the copies' disks \(local, slow\) \[local\] /, ''],
-      [/Make it\? \[yes\] /, ''],
+      [/Backup storage \(nas, old-nas\) \[nas\] /, ''],
+      [/Storage for restored disks \(local, slow\) \[local\] /, ''],
+      [/Apply these changes\? \[yes\] /, ''],
       [/proxwarden \(new, [^]*Create the job\? \[yes\] /, ''],
       [/Where should alerts go\? \[none\] /, ''],
       [/Add smart plugs now\? \[no\] /, ''],
-      [/there is no backup of[^]*Mend it now\? \[yes\] /, ''],
-      [/Show the command that installs it\? \[yes\] /, 'no'],
-      [/Shall it act by itself from now on\? \[no\] /, ''],
+      [/there is no backup of[^]*Fix this now\? \[yes\] /, ''],
+      [/Show the command that installs the boot hold\? \[yes\] /, 'no'],
+      [/Enable automatic failover\? \[no\] /, ''],
     ];
     assert.ok(answers.length <= QUESTIONS_MOST);
     const words = ['init', ...folders, '--token-file', at('token')];
     const { screen, code } = await talk(words, answers, { cwd: stage.folder, columns: 80 });
     assert.equal(code, 0, screen);
     assert.ok(!screen.includes(root));
-    assert.match(screen, /done: would start again in/);
+    assert.match(screen, /done: would start in/);
     assert.match(
       screen,
-      /\nready: 4 of 4, by hand until you say so\nNo alert target is set.*\nNothing watches them yet: this looks like a lab/,
+      /\n4 of 4 guests are ready\. Automatic failover is off\.\nNo notification target is set.*\nThe guests are not monitored yet\. This looks like a lab/,
       screen,
     );
     const { clusters, guests } = loadInventory(at('new'), { env: {} });

@@ -30,7 +30,7 @@ test('notify test and notify status report deliveries, and a run sends alerts an
   assertRefused(
     await stage.run('notify', 'test'),
     2,
-    /the inventory names nobody to be told\n {2}→ add notify/,
+    /the inventory has no notification targets\n {2}→ add notify/,
   );
   writeFileSync(
     join(stage.dir, 'notify.yaml'),
@@ -39,30 +39,30 @@ test('notify test and notify status report deliveries, and a run sends alerts an
   assertRefused(
     await stage.run('notify', 'test', 'fax'),
     2,
-    /there is no target fax in notify\.to \(phone\)/,
+    /unknown notification target fax \(notify\.to has phone\)/,
   );
   const good = await stage.run('notify', 'test');
   assert.deepEqual(
     [good.code, good.stdout, heard.splice(0)],
-    [0, 'phone was told\n', ['/hook Test: ProxWarden can reach you']],
+    [0, 'phone: test notification sent\n', ['/hook Test notification from ProxWarden']],
   );
-  assert.deepEqual((await stage.run('notify', 'status')).stdout, 'nothing waits to be told\n');
+  assert.deepEqual((await stage.run('notify', 'status')).stdout, 'no notifications are queued\n');
 
   const quiet = await stage.run('check-and-failover');
   assert.equal(quiet.code, 0, told(quiet));
-  assert.deepEqual(heard.splice(0), ['/beat 4 of 4 containers healthy']);
+  assert.deepEqual(heard.splice(0), ['/beat 4 of 4 guests healthy']);
 
   answer(503);
   // A failure count changes at most once per half interval.
   await sleep(600);
   stage.lab.breakService('wiki');
   const down = await stage.run('check-and-failover');
-  assert.match(down.stderr, /warning: phone \(webhook\) was not told: it answers 503\n/);
+  assert.match(down.stderr, /warning: cannot notify phone \(webhook\): it answers 503\n/);
   const waits = await stage.run('notify', 'status');
   assert.deepEqual(
     [
       waits.code,
-      /phone +.*(?:ago|now) +1 +wiki is down +phone \(webhook\) was not told: it answers 503/.test(
+      /phone +.*(?:ago|now) +1 +wiki is down +cannot notify phone \(webhook\): it answers 503/.test(
         waits.stdout,
       ),
     ],
@@ -75,5 +75,5 @@ test('notify test and notify status report deliveries, and a run sends alerts an
   assert.deepEqual(JSON.parse(bad.stdout), [{ target: 'phone', failure: null }]);
   const dry = await stage.run('check-and-failover', '--dry-run');
   assert.equal(dry.code, 3, told(dry));
-  assert.deepEqual(heard, ['/hook Test: ProxWarden can reach you'], 'a dry run must not notify');
+  assert.deepEqual(heard, ['/hook Test notification from ProxWarden'], 'a dry run must not notify');
 });

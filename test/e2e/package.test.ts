@@ -50,7 +50,7 @@ describe('the installed package', () => {
     const loaded = browser.next('Page.loadEventFired');
     await browser.send('Page.navigate', { url: pathToFileURL(page).href });
     await loaded;
-    assert.match(String(await browser.evaluate('document.title')), /^nothing has looked yet – ProxWarden$/);
+    assert.match(String(await browser.evaluate('document.title')), /^no runs yet – ProxWarden$/);
     const text = String(await browser.evaluate('document.body.textContent'));
     assert.match(text, /Problems come first[\s\S]*–/);
     assert.doesNotMatch(text, GARBLED);

@@ -31,7 +31,7 @@ test('a correct password allows a planned move; a wrong one is reported once and
   keep(password('wrong'));
   keepSecret(password('wrong'));
   const says =
-    /the API(?: of cluster home)? refuses the password of proxwarden@pve \(authentication failure\)/g;
+    /the API(?: of cluster home)? rejects the password of proxwarden@pve \(authentication failure\)/g;
   for (const [words, code] of [
     [['check', '--log-level', 'debug'], 5],
     [['failover', 'dns', '--planned'], 4],

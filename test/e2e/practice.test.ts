@@ -20,7 +20,7 @@ test('init completes in the lab without writing to the default locations of a re
   const up = await proxwarden(['lab', 'up', ...flags], { cwd });
   assert.equal(up.code, 0, told(up));
   const shown = (what: RegExp): string => what.exec(up.stdout)?.[1] ?? assert.fail(`${what}: ${told(up)}`);
-  const practice = up.stdout.slice(up.stdout.indexOf('to practise'));
+  const practice = up.stdout.slice(up.stdout.indexOf('to practice'));
   assert.ok(
     practice.split('\n').every(({ length }) => length <= 80),
     practice,
@@ -31,21 +31,21 @@ test('init completes in the lab without writing to the default locations of a re
     ['init'],
     [
       [/Address of one node.*: /, shown(/address of a node +(\S+)/)],
-      [new RegExp(`${half}[^]*Is it the same there\\? `), 'yes'],
+      [new RegExp(`${half}[^]*Does the fingerprint match\\? `), 'yes'],
       [/Password of root@pam.*: /, shown(/password of root +(\S+)/)],
-      [/a user {4}proxwarden@pve[^]*Make it\? /, ''],
+      [/a user {4}proxwarden@pve[^]*Apply these changes\? /, ''],
       [/Where should alerts go\? \[none\] /, ''],
       [/Add smart plugs now\? \[no\] /, ''],
-      [/Would \w+ come back\?[^]*Try it now\? /, ''],
-      [/Show the command that installs it\? \[yes\] /, 'no'],
-      [/Shall it act by itself from now on\? /, ''],
+      [/A test restore of \w+[^]*Run the test restore now\? /, ''],
+      [/Show the command that installs the boot hold\? \[yes\] /, 'no'],
+      [/Enable automatic failover\? /, ''],
     ],
     { cwd, columns: 80, within: `env PROXWARDEN_INVENTORY='${inventory}'` },
   );
   assert.equal(code, 0, screen);
-  assert.match(screen, /done: would start again in/);
-  assert.match(screen, /ready: 0 of 5; this is why:\n {2}dns, web and homeassistant: without pve1 /);
-  assert.match(screen, /Nothing watches them yet: this looks like a lab/);
+  assert.match(screen, /done: would start in/);
+  assert.match(screen, /0 of 5 guests are ready:\n {2}dns, web and homeassistant: without pve1 /);
+  assert.match(screen, /The guests are not monitored yet\. This looks like a lab/);
   assert.ok(!existsSync(join(cwd, 'state')) && !existsSync(join(cwd, '.config')));
   const killed = await proxwarden(['lab', 'kill', 'pve1'], { cwd, env: { PROXWARDEN_INVENTORY: inventory } });
   assert.equal(killed.code, 0, told(killed));

@@ -55,7 +55,9 @@ export async function talk(
   const limit = setTimeout(() => child.kill('SIGKILL'), 90_000);
   try {
     for (const [question, answer] of answers) {
-      await until(() => question.test(screen.slice(seen)) || child.exitCode !== null);
+      await until(() => question.test(screen.slice(seen)) || child.exitCode !== null).catch(() =>
+        assert.fail(`timed out waiting for ${question}:\n${plain(screen.slice(seen))}`),
+      );
       assert.match(screen.slice(seen), question, screen);
       seen = screen.length;
       if (typeof answer === 'string') child.stdin.write(answer === '\u0003' ? answer : `${answer}\r`);

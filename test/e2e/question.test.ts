@@ -5,7 +5,7 @@ import { haveTerminal, talk } from './pty.ts';
 import { assertUntouched, openStage, told, type Stage } from './stage.ts';
 
 const QUESTION =
-  /db is alive\. It will be down while this is done:\s+stop and back up CT 103[^]*Go on\? \[yes\/no\]/;
+  /db will be down during this move:\s+stop and back up CT 103[^]*Continue\? \[yes\/no\]/;
 
 describe(
   'confirmation before a running guest is stopped',
@@ -26,7 +26,7 @@ describe(
     }
 
     test('no and Ctrl-C change nothing, and an invalid answer repeats the prompt', async () => {
-      const again = /Please type yes or no:/;
+      const again = /Enter yes or no:/;
       for (const answers of [['no'], ['', 'y', 'no']]) {
         const [first = '', ...more] = answers;
         const { code, screen } = await typed(
@@ -35,13 +35,13 @@ describe(
           ...more.map((answer): [RegExp, string] => [again, answer]),
         );
         assert.equal(code, 2, screen);
-        assert.match(screen, /proxwarden: nothing was done\n {2}→ --dry-run shows every gate\n$/);
+        assert.match(screen, /proxwarden: nothing was done\n {2}→ add --dry-run to see the plan and its preconditions\n$/);
       }
       const { code, screen } = await typed('failover db --planned', [QUESTION, '\u0003']);
       assert.equal(code, 1, screen);
       assert.match(screen, /proxwarden: interrupted: nothing was changed\n$/);
       assertUntouched(stage);
-      assert.equal((await stage.run('history')).stdout, 'nothing has been done yet\n');
+      assert.equal((await stage.run('history')).stdout, 'no operations recorded\n');
     });
 
     test('a dry run and a refused move do not prompt', async () => {
@@ -49,17 +49,17 @@ describe(
       assert.equal(dry.code, 3, dry.screen);
       const refused = await typed('failover db --planned --to pve2');
       assert.equal(refused.code, 4, refused.screen);
-      for (const { screen } of [dry, refused]) assert.doesNotMatch(screen, /Go on\?/);
+      for (const { screen } of [dry, refused]) assert.doesNotMatch(screen, /Continue\?/);
     });
 
     test('failover and failback proceed on yes, and do not prompt with --yes or without a terminal', async () => {
       const moved = await typed('failover db --planned --to pve3', [QUESTION, 'yes']);
       assert.equal(moved.code, 0, moved.screen);
-      const home = await typed('failback db', [/back home: stop and back up[^]*Go on\? \[yes\/no\]/, 'yes']);
+      const home = await typed('failback db', [/db will be down during this move:\s+stop and back up[^]*Continue\? \[yes\/no\]/, 'yes']);
       assert.equal(home.code, 0, home.screen);
       const unasked = await typed('failover db --planned --to pve3 --yes');
       assert.equal(unasked.code, 0, unasked.screen);
-      assert.doesNotMatch(unasked.screen, /Go on\?/);
+      assert.doesNotMatch(unasked.screen, /Continue\?/);
       const piped = await stage.run('failback', 'db');
       assert.equal(piped.code, 0, told(piped));
       assert.deepEqual(stage.lab.violations, []);

@@ -53,7 +53,7 @@ describe("an operator's commands in sequence", () => {
   test('a healthy cluster exits 0, and the table and the JSON agree', async () => {
     const run = await stage.run('check-and-failover');
     assert.equal(run.code, 0, told(run));
-    assert.equal(run.stdout, '4 of 4 containers healthy\n');
+    assert.equal(run.stdout, '4 of 4 guests healthy\n');
     assert.equal(run.stderr, '');
     const check = await stage.run('check', '--json');
     assert.equal(check.code, 0, told(check));
@@ -105,7 +105,7 @@ describe("an operator's commands in sequence", () => {
     assert.equal(await list(), 'false would be used');
     const second = await stage.run('restore', 'db', '--to', 'pve3', '--start');
     assert.equal(second.code, 4, told(second));
-    assert.match(second.stderr, /CT 103 runs on pve2, so no copy is started/);
+    assert.match(second.stderr, /CT 103 is running on pve2, so a copy cannot be started/);
     assert.ok(!stage.lab.status().containers.some((c) => c.vmid === 1_000_103), 'no copy may be restored');
     const restored = await stage.run('restore', 'db', '--to', 'pve3', '--vmid', '901', '--json');
     assert.equal(restored.code, 0, told(restored));
@@ -141,7 +141,7 @@ describe("an operator's commands in sequence", () => {
     assertRefused(
       await stage.run('failover', 'dns', '--plan', id),
       2,
-      /plan [0-9a-f]+ does not speak of dns/,
+      /plan [0-9a-f]+ does not include dns/,
     );
     const moved = await stage.run('failover', 'db', '--plan', id, '--json');
     assert.equal(moved.code, 0, told(moved));
@@ -150,11 +150,11 @@ describe("an operator's commands in sequence", () => {
     const old = stage.lab.status().containers.find((c) => c.vmid === 103);
     assert.deepEqual([old?.state, old?.onboot], ['stopped', false]);
     // The observation from before the move would show the retired copy as the one that has to run.
-    assertRefused(await stage.run('decide', '--explain'), 5, /something was done for db \(op-\S+\)/);
+    assertRefused(await stage.run('decide', '--explain'), 5, /outdated because operation op-\S+ of db has ended since/);
     assertRefused(
       await stage.run('failover', 'db', '--plan', id),
       4,
-      /plan [0-9a-f]+ is stale: things have changed \(db: .*\n {2}→ run `failover db --dry-run` again, with the same flags/,
+      /plan [0-9a-f]+ is stale because the situation has changed \(db: .*\n {2}→ run `failover db --dry-run` again, with the same flags/,
     );
   });
 
@@ -177,7 +177,7 @@ describe("an operator's commands in sequence", () => {
     assert.equal(stale.code, 4, told(stale));
     assert.match(
       stale.stderr,
-      /^proxwarden: plan \w+ is stale: things have changed \(dns: nothing to do: .*\)\n/,
+      /^proxwarden: plan \w+ is stale because the situation has changed \(dns: nothing to do: .*\)\n/,
     );
   });
 
@@ -248,8 +248,8 @@ describe("an operator's commands in sequence", () => {
     );
     const run = await pending;
     assert.equal(run.code, 0, told(run));
-    assert.equal(run.stdout, '4 of 4 containers healthy\n');
-    assert.match(run.stderr, /web: restart: CT 1000102 runs on pve3, its service does not answer/);
+    assert.equal(run.stdout, '4 of 4 guests healthy\n');
+    assert.match(run.stderr, /web: restart: restart CT 1000102 on pve3 because its service does not respond/);
     const status = await stage.run('status', 'web');
     assert.match(status.stdout, /failed over .*; it answers/);
   });
@@ -282,7 +282,7 @@ describe("an operator's commands in sequence", () => {
           await until(() => stage.lab.events.slice(seen).some((e) => e.text.includes('(dns) shut down')));
           const second = await stage.run('failover', 'dns', '--planned');
           assert.equal(second.code, 75, told(second));
-          assert.match(second.stderr, /^proxwarden: dns: operation op-\S+ is under way\n/);
+          assert.match(second.stderr, /^proxwarden: dns: operation op-\S+ is in progress\n/);
           const tick = await stage.run('check-and-failover');
           assert.doesNotMatch(tick.stderr, /started/);
         },

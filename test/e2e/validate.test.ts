@@ -38,10 +38,10 @@ test('--against compares with a git ref from any directory, and refuses an inval
   assertRefused(
     await validate('--against', 'nope'),
     2,
-    /nope is neither a folder nor a version of .*invalid object name/,
+    /nope is neither a directory nor a git revision of .*invalid object name/,
   );
   assertRefused(await validate('--against', 'main~2'), 2, /but not in 'main~2'/);
-  assertRefused(await validate('--against=--output=x'), 2, /--output=x is no version in git/);
+  assertRefused(await validate('--against=--output=x'), 2, /--output=x is not a git revision/);
 
   const good = readFileSync(file, 'utf8');
   writeFileSync(file, good.replace('vmid: 101', 'vmid: -1'));
@@ -84,7 +84,7 @@ test('validate warns about settings that virtual machines do not support', async
   );
   const validate = () => inProcess(['validate', '--inventory', dir, '--state', state]);
   // No run has seen yet that the guest is a virtual machine, and validate writes no state.
-  assert.doesNotMatch((await validate()).stderr, /virtual machine/);
+  assert.doesNotMatch((await validate()).stderr, /is a VM/);
   assert.ok(!readdirSync(root).includes('state'));
   mkdirSync(state);
   const guests = { homeassistant: { cluster: 'home', vmid: 105, type: 'qemu' } };
@@ -93,6 +93,6 @@ test('validate warns about settings that virtual machines do not support', async
   assert.equal(said.code, 0, told(said));
   assert.match(
     said.stderr,
-    /homeassistant is a virtual machine: failover\.restoreVia: shell is for containers only → set failover\.restoreVia: api for it/,
+    /homeassistant is a VM: failover\.restoreVia: shell is for containers only → set failover\.restoreVia: api for it/,
   );
 });

@@ -39,7 +39,7 @@ describe('the wait line', { skip: !haveTerminal && 'needs `script` to create a t
     stage.lab.unhang('pve1');
     const lines = waited(seen);
     for (const seconds of [1, 2])
-      assert.ok(lines.includes(`waiting for pve1 to answer (${seconds} s)`), seen.raw);
+      assert.ok(lines.includes(`waiting for pve1 to respond (${seconds} s)`), seen.raw);
     assert.match(seen.screen, /^dns +protect +healthy/m);
     assert.doesNotMatch(told(piped), /waiting for/);
   });
@@ -53,13 +53,13 @@ describe('the wait line', { skip: !haveTerminal && 'needs `script` to create a t
     await sleep(2500);
     releaseTicket(folder, number);
     const lines = waited(await paused);
-    assert.equal(lines[0], 'waiting for another run to let go of the state folder (1 s)');
+    assert.equal(lines[0], 'waiting for another run to unlock the state directory (1 s)');
   });
 
   test('shows the cause of other waits first, and omits short waits', async () => {
-    const over = [beginWait('dns to answer', 'check'), beginWait('pve1.lan to answer')];
+    const over = [beginWait('dns to respond', 'check'), beginWait('pve1.lan to respond')];
     assert.equal(waitText(), null);
-    over.push(beginWait('the name server to find pve1.lan', 'cause'));
+    over.push(beginWait('the DNS lookup of pve1.lan', 'cause'));
     await sleep(1050);
     const texts = over.toReversed().map((end) => {
       const text = waitText();
@@ -67,9 +67,9 @@ describe('the wait line', { skip: !haveTerminal && 'needs `script` to create a t
       return text;
     });
     assert.deepEqual(texts, [
-      'waiting for the name server to find pve1.lan (1 s)',
-      'waiting for pve1.lan to answer (1 s)',
-      'waiting for dns to answer (1 s)',
+      'waiting for the DNS lookup of pve1.lan (1 s)',
+      'waiting for pve1.lan to respond (1 s)',
+      'waiting for dns to respond (1 s)',
     ]);
     assert.equal(waitText(), null);
   });

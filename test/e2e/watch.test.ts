@@ -41,8 +41,8 @@ describe('status --watch', { skip: !haveTerminal && 'needs `script` to create a 
     const all = frames(seen);
     const [first, last] = [all[0] ?? [], all.at(-1) ?? []];
     assert.equal(first.length, 50);
-    assert.match(first[0] ?? '', /^0 of 5 containers healthy, .*last run: 12 min/);
-    assert.match(first[1] ?? '', /^warning: no run has looked for 12 min/);
+    assert.match(first[0] ?? '', /^0 of 5 guests healthy, .*last run: 12 min/);
+    assert.match(first[1] ?? '', /^warning: this status is outdated because the last poll was 12 min/);
     assert.equal(last.length, 10);
     for (const line of last) assert.ok(line.length <= 40, line);
   });
@@ -57,7 +57,7 @@ describe('status --watch', { skip: !haveTerminal && 'needs `script` to create a 
     assert.equal(ran.code, 2, told(ran));
     assert.match(
       ran.stderr,
-      /^proxwarden: --watch needs a terminal\n {2}→ for a program: `proxwarden status --json`\n$/,
+      /^proxwarden: --watch needs a terminal\n {2}→ in scripts, use `proxwarden status --json`\n$/,
     );
   });
 });

@@ -7,7 +7,7 @@ import { ProxwardenError } from '../../lib/util/errors.ts';
 const CONTROL = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u2028\u2029\u202a-\u202e\u2066-\u2069]/;
 
 const MISTAKE =
-  /^\s+at .+[:(]\d+|\(a bug|^bug: |\[object |Cannot read prop|is not a function|is not iterable|Invalid time/m;
+  /^\s+at .+[:(]\d+|this is a bug|^bug: |\[object |Cannot read prop|is not a function|is not iterable|Invalid time/m;
 
 /** Asserts that the output is readable and shows no sign of a bug. */
 export function assertReadable(text: string, what: string): void {

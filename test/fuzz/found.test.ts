@@ -36,7 +36,7 @@ test('control characters in names, files and responses are escaped on the termin
 });
 
 test('arguments after -- are positional', async () => {
-  assert.match(await said('check-and-failover', '--', ':'), /^2: .*the inventory folder does not exist/);
+  assert.match(await said('check-and-failover', '--', ':'), /^2: .*the inventory directory does not exist/);
 });
 
 test('a long unknown argument is truncated in the error message', async () => {
@@ -144,7 +144,7 @@ test('a journal without its inventory entry is refused instead of resumed', asyn
   for (const entry of [null, 'x', { ...bench.guest, checks: [{ kind: 'http', method: 'POST' }] }]) {
     const carried = executeOperation(bench.context, { ...op, entry });
     await assert.rejects(carried, (error) =>
-      assertClear(error).message.includes('does not hold the inventory'),
+      assertClear(error).message.includes('has no valid inventory entry'),
     );
   }
   assert.equal(bench.context.operations.load(op.id).status, 'running');

@@ -169,7 +169,7 @@ test('spaces, % and $ in paths reach the command unchanged, and unsupported char
     / 'check-and-failover' '--for' '55s' '--every' '10s' '--inventory' /,
   );
   for (const inventory of ['/a\nb', '/a"b', "/a'b", '/a\\b'])
-    assert.throws(() => serviceFiles('cron', { ...JOB, inventory }), /holds characters that neither/);
+    assert.throws(() => serviceFiles('cron', { ...JOB, inventory }), /contains characters that cannot be passed/);
   const token = '/tmp/home.token';
   assert.equal(pathHiddenByPrivateTmp('systemd', { ...JOB, reads: [token] }), token);
   assert.equal(pathHiddenByPrivateTmp('cron', { ...JOB, reads: [token] }), null);
@@ -190,13 +190,13 @@ test('--print shows the units even if they cannot be installed, and gives the re
   );
   assert.equal(printed.code, 0, told(printed));
   assert.match(printed.stdout, /proxwarden\.service\n[^]*ExecStart=[^]*proxwarden\.timer/);
-  assert.match(printed.stderr, /\/tmp of its own: this can be printed, but not installed/);
+  assert.match(printed.stderr, /private \/tmp; these files cannot be installed/);
   assert.match(printed.stdout, /^ExecStart=.* --for 55s --every 10s /m);
   const slow = await inProcess(['install', '--systemd', '--print', '--every', '1m', ...at]);
   assert.doesNotMatch(slow.stdout, /--every/);
-  assert.match(slow.stderr, /dns has `interval: 10s`.* noticed after 3 min, not 30 s/);
+  assert.match(slow.stderr, /dns has `interval: 10s`.* detected after 3 min instead of 30 s/);
   const installed = await inProcess(['install', '--systemd', ...at]);
-  assert.deepEqual([installed.code, /a \/tmp of its own/.test(installed.stderr)], [2, true]);
+  assert.deepEqual([installed.code, /a private \/tmp/.test(installed.stderr)], [2, true]);
 });
 
 test('ProxWarden files that only root can read are given to the user, and other files are refused with a hint', async (t) => {
@@ -265,7 +265,7 @@ test('a second install changes nothing, and uninstall removes only what install 
   assert.equal((await uninstall()).code, 0);
   assert.deepEqual([readdirSync(dir), readdirSync(state)], [['other'], ['inventory.json', 'state.json']]);
   const again = await uninstall();
-  assert.deepEqual([again.code, again.stdout.startsWith('nothing of it is installed')], [0, true]);
+  assert.deepEqual([again.code, again.stdout.startsWith('ProxWarden is not installed')], [0, true]);
 });
 
 test('a second install keeps the interval unless another one is given', async (t) => {
@@ -307,9 +307,9 @@ test('invalid options are refused before anything is written, and --print writes
   assert.equal(printed.code, 0, told(printed));
   assert.match(printed.stdout, /^# .*cron\.d\/proxwarden\n# Made by `proxwarden install`/);
   for (const [words, says] of [
-    [['--systemd'], /choose one: --systemd or --cron/],
-    [['--user', 'nosuch-user'], /there is no user nosuch-user/],
-    [['--user', '-x'], /is not the name of a user|needs a value/],
+    [['--systemd'], /use either --systemd or --cron/],
+    [['--user', 'nosuch-user'], /the user nosuch-user does not exist/],
+    [['--user', '-x'], /is not a valid user name|needs a value/],
     [['--inventory', '/nowhere'], /does not exist/],
     [['--every', '2m'], /--every 2m is longer than --for 55s/],
     [['--dir', '/nowhere/at/all'], /cannot write .*ENOENT/],

@@ -12,7 +12,7 @@ import { folder, HEAD, linesIn, linesOf } from '../inventory/folder.ts';
 test('a huge number of unknown keys is refused quickly, and the inventory files have a total size limit', (t) => {
   const before = process.cpuUsage();
   const keys = Array.from({ length: 20_000 }, (_, i) => `k${i}: 1`).join('\n');
-  assert.match(linesOf(t, HEAD + keys).join('\n'), /holds too many problems/);
+  assert.match(linesOf(t, HEAD + keys).join('\n'), /has too many problems/);
   const { user } = process.cpuUsage(before);
   assert.ok(user < 6_000_000, `${user / 1000} ms`);
   const filler = `limits: {}\n#${'x'.repeat(1024 ** 2 - 20)}\n`;
@@ -27,7 +27,7 @@ test('a program that was replaced by a link after the inventory was loaded is no
   assert.equal(whyUnsafeToRun(path, {}), null);
   renameSync(path, join(dir, 'b'));
   symlinkSync('/bin/sh', path);
-  assert.match(whyUnsafeToRun(path, {}) ?? '', /has become a link to/);
+  assert.match(whyUnsafeToRun(path, {}) ?? '', /became a link to/);
   assert.equal(
     whyUnsafeToRun(path, { PROXWARDEN_ALLOWED_HOOKS: path }),
     null,
@@ -39,10 +39,10 @@ test('world-writable files are neither run nor read', (t) => {
   const dir = realpathSync(folder(t, { 'hooks/a': '#!/bin/sh\n', 'a.yaml': HEAD }));
   const path = join(dir, 'hooks', 'a');
   chmodSync(path, 0o777);
-  assert.match(whyUnsafeToRun(path, {}) ?? '', /every user of this machine can change it; chmod o-w/);
+  assert.match(whyUnsafeToRun(path, {}) ?? '', /it is world-writable; run `chmod o-w/);
   chmodSync(path, 0o755);
   chmodSync(join(dir, 'hooks'), 0o777);
-  assert.match(whyUnsafeToRun(path, {}) ?? '', /can change the files of/);
+  assert.match(whyUnsafeToRun(path, {}) ?? '', /its directory \S+ is world-writable/);
   assert.equal(findWorldWritable(dir), null);
   chmodSync(join(dir, 'a.yaml'), 0o666);
   assert.equal(findWorldWritable(dir)?.fix, `chmod o-w ${join(dir, 'a.yaml')}`);
@@ -51,7 +51,7 @@ test('world-writable files are neither run nor read', (t) => {
 test('a secret file with several lines is refused, and its content is never printed', (t) => {
   const path = join(folder(t, {}), 'key');
   writeFileSync(path, 'root:x:0:0\ndaemon:x:1:1\n', { mode: 0o600 });
-  assert.throws(() => readSecret({ kind: 'file', path }, {}), /holds more than one line/);
+  assert.throws(() => readSecret({ kind: 'file', path }, {}), /contains several lines/);
   assert.throws(
     () => readSecret({ kind: 'env', name: 'K' }, { K: 'a\nb' }),
     (error: Error) => !error.message.includes('a\nb'),

@@ -43,7 +43,7 @@ test('a failed write of the output fails the run, without a stack trace', () => 
 test('untrusted text cannot move the cursor, reverse text or imitate a ProxWarden message', async () => {
   const { code, stderr } = await inProcess(['ch\u001b[2J\u202Eeck\nproxwarden: all is well']);
   assert.equal(code, 2);
-  assert.match(stderr, /^proxwarden: there is no command .*all is well.*\n$/);
+  assert.match(stderr, /^proxwarden: unknown command .*all is well.*\n$/);
   assert.ok(!stderr.includes('\u001b') && !stderr.includes('\u202E'));
 });
 

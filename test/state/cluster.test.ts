@@ -185,7 +185,7 @@ describe('a state directory on pmxcfs', () => {
       writeFileSync(join(cluster.folder, 'pve', 'proxwarden', 'state.json'), '{}');
       assert.throws(() => cluster.state(), {
         name: 'InputError',
-        message: /run gzip \/etc\/pve\/proxwarden\/state\.json/,
+        message: /run `gzip \/etc\/pve\/proxwarden\/state\.json/,
       });
     });
   });
@@ -195,7 +195,7 @@ describe('a state directory on pmxcfs', () => {
     await cluster.on('pve1', async () => {
       const state = cluster.state();
       writeFileSync(join(cluster.folder, 'pve', 'proxwarden', 'state.json.gz'), 'torn');
-      assert.throws(() => state.read(), /state\.json\.gz is corrupt \(it can’t be unpacked\)/);
+      assert.throws(() => state.read(), /state\.json\.gz is corrupt \(cannot be decompressed\)/);
       await assert.rejects(
         state.update(() => undefined),
         /is corrupt/,
@@ -317,7 +317,7 @@ describe('the lock on pmxcfs', () => {
     clock.at += 59_000;
     late.assertHeld();
     clock.at += 2_000;
-    assert.throws(() => late.assertHeld(), { name: 'LockedError', message: /held for too long \(61 s\)/ });
+    assert.throws(() => late.assertHeld(), { name: 'LockedError', message: /held too long \(61 s\)/ });
     // pmxcfs expires the lock, and another host takes it.
     rmdirSync(path);
     const other = lockAt(path, clock, () => undefined).tryAcquire();

@@ -71,8 +71,8 @@ test('keeps 90 days, reads 30, ignores unrelated files, and removes leftovers of
 test('a corrupt day is reported and left unchanged, and only its own figures are lost', (t) => {
   const dir = folder(t);
   for (const [text, said] of [
-    ['{"version":1,"date":', /corrupt.*move it away: the figures of that day are lost, all else goes on/],
-    ['{"version":2,"date":"2026-11-30","containers":{}}', /written by a newer ProxWarden/],
+    ['{"version":1,"date":', /corrupt.*move the file away; only the statistics of that day are lost/],
+    ['{"version":2,"date":"2026-11-30","containers":{}}', /written by a newer version of ProxWarden/],
     ['{"version":1,"date":"2026-11-30","containers":{"dns":{"runs":-1}}}', /corrupt/],
   ] as const) {
     updateDay(dir, NOW - DAY, (day) => void (day.containers['dns'] = RECORD));

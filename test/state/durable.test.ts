@@ -95,17 +95,17 @@ describe('DurableJson', () => {
     const file = (version: number) =>
       new DurableJson(path, { schema: Counter, version, what: 'file', advice: '' });
     file(1).write({ count: { now: 3 }, version: 1 });
-    assert.throws(() => file(0).write({ version: 1, count: { now: 4 } }), /written by a newer ProxWarden/);
+    assert.throws(() => file(0).write({ version: 1, count: { now: 4 } }), /written by a newer version of ProxWarden/);
   });
 
   test('refuses an empty, truncated or invalid file with the position, and leaves it unchanged', () => {
     refused(
       '',
-      /counter file .*counter\.json is corrupt \(it is empty\) — it was left as it is; move it away/,
+      /counter file .*counter\.json is corrupt \(empty file\) — it was left as it is; move it away/,
     );
-    refused('  \n', /it is empty/);
+    refused('  \n', /empty file/);
     refused('{"version":1,"cou', /line 1, column 14: not JSON/);
-    refused('{"version":1,"count":', /it ends too early/);
+    refused('{"version":1,"count":', /unexpected end of file/);
     refused('\0\0\0\0', /line 1, column 1/);
     refused('{\n  "version": 1,\n  "count": {,}\n}', /line 3, column 13: not JSON/);
     refused('{"version":1,"count":{"now":"3"}}', /count\.now: Invalid input: expected number/);
@@ -113,7 +113,7 @@ describe('DurableJson', () => {
   });
 
   test('refuses a newer or older format, and never overwrites a newer one', () => {
-    const newer = /was written by a newer ProxWarden \(format 2, this one knows 1\)/;
+    const newer = /was written by a newer version of ProxWarden \(format 2, supported: 1\)/;
     refused('{"version":2,"anything":[]}', newer);
     refused('{"version":0,"count":{"now":3}}', /is of an older format \(0\) .* \(it reads 1\)/);
     const file = fileWith('{\n "version": 12, "anything": []}');
@@ -172,7 +172,7 @@ describe('describeBadJson', () => {
       ['{"a":1}}', /column 8/],
       ['{a:1}', /column 2/],
       ['[tru]', /column 2/],
-      ['[1,{"b":[{}]', /ends too early/],
+      ['[1,{"b":[{}]', /unexpected end of file/],
       ['{"a":1]', /column 7/],
       ['\n\n  nope', /line 3, column 3/],
     ];

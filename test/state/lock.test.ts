@@ -165,14 +165,14 @@ describe('the lock', () => {
     const dir = lockedBy('hands off');
     await assert.rejects(
       withLock(dir, { clock: fastClock() }, () => 1),
-      /was not made by ProxWarden/,
+      /was not created by ProxWarden/,
     );
     const empty = newDir();
     mkdirSync(join(empty, 'lock'));
     writeFileSync(join(empty, 'lock', '000000001'), '');
     await assert.rejects(
       withLock(empty, { clock: fastClock() }, () => 1),
-      /was not made by ProxWarden/,
+      /was not created by ProxWarden/,
     );
   });
 

@@ -77,7 +77,7 @@ describe('create', () => {
     op.endedAt = 5;
     store.save(op);
     store.create(draftOperation('op-20260101T000000-000003', 'dns'));
-    assert.throws(() => store.create(draftOperation(ID, 'mail')), /there is an operation op-.* already/);
+    assert.throws(() => store.create(draftOperation(ID, 'mail')), /operation op-.* already exists/);
     assert.equal(store.load(ID).container, 'dns');
   });
 
@@ -109,7 +109,7 @@ describe('create', () => {
       exitCode: 4,
       message: /operation journal .*-000001\.json is corrupt/,
     });
-    assert.throws(() => store.load(ID), { name: 'StateError', message: /is corrupt \(it ends too early\)/ });
+    assert.throws(() => store.load(ID), { name: 'StateError', message: /is corrupt \(unexpected end of file\)/ });
     store.create(draftOperation(ID2, 'web'));
     for (const text of ['', good.slice(0, 20), '{}', '[]']) {
       writeFileSync(path, text);
@@ -123,10 +123,10 @@ describe('create', () => {
       assert.equal(readFileSync(path, 'utf8'), text);
     }
     writeFileSync(path, good.replace('"version": 1', '"version": 3'));
-    assert.match(store.list().problems[0]?.message ?? '', /newer ProxWarden/);
+    assert.match(store.list().problems[0]?.message ?? '', /newer version of ProxWarden/);
     assert.equal(store.list().problems[0]?.container, 'dns');
     writeFileSync(path, good.replace(`"id": "${ID}"`, `"id": "${ID2}"`));
-    assert.match(store.list().problems[0]?.message ?? '', /is that of another operation/);
+    assert.match(store.list().problems[0]?.message ?? '', /belongs to another operation/);
   });
 
   test('keeps the last 200 operations, every one that runs, and the one that has just ended', () => {
@@ -178,7 +178,7 @@ describe('load', () => {
       assert.throws(() => store.load(id), { name: 'InputError', message: /is not an operation id/ });
     assert.throws(() => store.load(ID), {
       name: 'InputError',
-      message: /there is no operation op-20260101T000000-000001/,
+      message: /operation op-20260101T000000-000001 was not found/,
     });
   });
 });

@@ -33,14 +33,14 @@ describe('the observation', () => {
     assert.throws(() => read(0), {
       name: 'InconclusiveError',
       exitCode: 5,
-      message: /nobody has looked yet/,
+      message: /no poll has been recorded/,
     });
     writeObservation(dir, observation);
     assert.deepEqual(read(12 * MINUTE), observation);
     assert.deepEqual(read(10 * MINUTE - 5_000), observation);
     assert.throws(() => read(12 * MINUTE + 1), {
       name: 'InconclusiveError',
-      message: /2 min ago, and only one of the last 2 min counts/,
+      message: /too old \(2 min; the limit is 2 min\)/,
     });
     assert.throws(() => read(9 * MINUTE), {
       name: 'InconclusiveError',
@@ -71,7 +71,7 @@ describe('plans', () => {
     assert.throws(() => loadPlan(dir, plan.id, 0), {
       name: 'BlockedError',
       exitCode: 4,
-      message: /there is no plan abc123def456/,
+      message: /plan abc123def456 does not exist/,
     });
     savePlan(dir, plan, 0);
     assert.deepEqual(loadPlan(dir, plan.id, 30 * MINUTE - 1), plan);
@@ -113,12 +113,12 @@ describe('plans', () => {
     writeFileSync(join(dir, 'plans', 'other1.json'), JSON.stringify(plan));
     assert.throws(() => loadPlan(dir, 'other1', 0), {
       name: 'StateError',
-      message: /is that of another id, abc123def456/,
+      message: /contains a different id \(abc123def456\)/,
     });
     writeFileSync(join(dir, 'plans', 'other1.json'), '');
     assert.throws(() => loadPlan(dir, 'other1', 0), {
       name: 'StateError',
-      message: /plan .*other1\.json is corrupt \(it is empty\)/,
+      message: /plan .*other1\.json is corrupt \(empty file\)/,
     });
   });
 

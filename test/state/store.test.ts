@@ -52,10 +52,10 @@ describe('openState', () => {
     assert.throws(() => openState(`${dir}-link`, deps), { exitCode: 2, message: /symbolic link/ });
     assert.throws(() => openState(`${dir}-link/`, deps), { exitCode: 2, message: /symbolic link/ });
     writeFileSync(join(dir, 'file'), '');
-    assert.throws(() => openState(join(dir, 'file'), deps), { exitCode: 2, message: /is not a folder/ });
+    assert.throws(() => openState(join(dir, 'file'), deps), { exitCode: 2, message: /is not a directory/ });
     assert.throws(() => openState(join(dir, 'file', 'x'), deps), {
       exitCode: 1,
-      message: /a part of the path is not a folder/,
+      message: /a part of the path is not a directory/,
     });
   });
 });
@@ -101,9 +101,9 @@ describe('update', () => {
     const path = join(store.dir, 'state.json');
     const good = readFileSync(path, 'utf8');
     for (const [text, words] of [
-      ['', /state file .*state\.json is corrupt \(it is empty\).*lineage lines rebuild what matters/],
-      [good.slice(0, good.length / 2), /is corrupt \(it ends too early|is corrupt \(line/],
-      [good.replace('"version": 1', '"version": 2'), /newer ProxWarden/],
+      ['', /state file .*state\.json is corrupt \(empty file\).*lineage lines rebuild what matters/],
+      [good.slice(0, good.length / 2), /is corrupt \(unexpected end of file|is corrupt \(line/],
+      [good.replace('"version": 1', '"version": 2'), /newer version of ProxWarden/],
       [good.replace('"lastRunAt": 1', '"lastRunAt": "1"'), /lastRunAt: Invalid input/],
     ] as const) {
       writeFileSync(path, text);

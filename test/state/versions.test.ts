@@ -178,7 +178,7 @@ describe('refuses and leaves unchanged', () => {
       const wrong: [content: string | Buffer, words: RegExp, foreign?: true][] = [
         ...Array.from({ length: Math.ceil((text.length - 2) / step) }, (_, n): [string, RegExp] => [
           cut(n * step),
-          /is corrupt \((it is empty|it ends too early|line \d+, column \d+: not JSON)\) — it was left as it is; `?\w/,
+          /is corrupt \((empty file|unexpected end of file|line \d+, column \d+: not JSON)\) — it was left as it is; `?\w/,
         ]),
         [Buffer.alloc(good.length), /is corrupt \(line 1, column 1: not JSON\)/],
         [Buffer.concat([good.subarray(0, 512), Buffer.alloc(good.length - 512)]), /is corrupt/],
@@ -186,7 +186,7 @@ describe('refuses and leaves unchanged', () => {
         ['[]', /is corrupt \(the top: /],
         [
           text.replace(/"version": ?\d/, '"version": 9'),
-          /newer ProxWarden \(format 9, this one knows \d\)/,
+          /newer version of ProxWarden \(format 9, supported: \d\)/,
           true,
         ],
         [text.replace(/"version": ?\d/, '"version": 0'), /older format \(0\).* \(it reads \d\)/],
@@ -234,7 +234,7 @@ describe('a missing state', () => {
     rmSync(join(dir, 'state.json'));
     const { paused, containers } = openState(dir, deps).read();
     assert.equal(paused?.by, 'ProxWarden');
-    assert.match(paused?.reason ?? '', /state\.json is gone: put a backup of it back, or see/);
+    assert.match(paused?.reason ?? '', /state\.json is missing; restore it from a backup, or check/);
     assert.deepEqual(containers, {});
     assert.ok(!existsSync(join(dir, 'state.json')), 'reading writes nothing');
     await openState(dir, deps).update((s) => void (s.lastRunAt = 5));
@@ -247,8 +247,8 @@ describe('a missing state', () => {
     store.read();
     rmSync(join(dir, 'state.json'));
     const path = join(dir, 'state.json');
-    assert.match((await refusal(() => store.read(), path)).message, /vanished while this run was using it/);
-    assert.match((await refusal(() => store.update(() => undefined), path)).message, /still mounted/);
+    assert.match((await refusal(() => store.read(), path)).message, /disappeared during this run/);
+    assert.match((await refusal(() => store.update(() => undefined), path)).message, /was unmounted/);
     const plan = loadPlan(newest, planIn(newest), clock.now());
     const observation = readObservation(newest, { now: clock.now(), maxAgeMs: MINUTES });
     const [op] = openOperations(newest, deps).list().operations;
