@@ -97,7 +97,7 @@ for (const version of ['TLSv1.2', 'TLSv1.3'] as const) {
       assert.equal(error.outcome, 'not-sent');
       assert.ok(
         error.message.includes(
-          `certificate fingerprint is ${fingerprint(wrong)}, the inventory pins ${fingerprint(right)}`,
+          `certificate fingerprint is ${fingerprint(wrong)}, but the inventory pins ${fingerprint(right)}`,
         ),
       );
       assert.doesNotMatch(error.message, /secret/);

@@ -171,7 +171,7 @@ test('the workflows run in a separate inventory repository, with the installed p
         contexts: { 'github.event.workflow_run.pull_requests[0].number': '7' },
       });
       assert.equal(ran.code, 0, says(ran));
-      assert.match(ran.summary, /🔴 `with this change, dns would wait for you when pve1 dies: /);
+      assert.match(ran.summary, /🔴 `with this change, dns would wait for you if pve1 failed: /);
       assert.deepEqual(github.writes.splice(0), ['POST /issues/7/comments']);
     },
   );
@@ -251,7 +251,7 @@ test('the workflows run in a separate inventory repository, with the installed p
         [{ plan: '', backup: 'nas:backup/older.tar.zst' }, /a planned move uses a new backup/],
         [{ plan: emergency, confirm: 'db' }, /is not a planned move/],
         [{ plan: '--resume', confirm: 'db' }, /invalid plan ID/],
-        [{ container: '--help', confirm: '--help' }, /not the name of a guest/],
+        [{ container: '--help', confirm: '--help' }, /invalid guest name/],
       ] as const) {
         const refused = await dispatch({ container: 'db', mode: 'planned', plan: id, ...wrong });
         assert.equal(refused.code, 2, says(refused));

@@ -68,12 +68,12 @@ describe('the API', { concurrency: 2 }, () => {
       [
         'html',
         at(html),
-        /the answer of .* cannot be used: it is a web page, not JSON, so this is not a Proxmox VE API/,
+        /the response from .* is a web page, not JSON, so this is not a Proxmox VE API/,
       ],
       [
         'pinned',
         (yaml) => yaml.replace('{ ca: .lab/ca.pem }', `{ fingerprint: "${'AB:'.repeat(31)}AB" }`),
-        /its certificate fingerprint is (?:[0-9A-F]{2}:){31}[0-9A-F]{2}, the inventory pins (?:AB:){31}AB/,
+        /its certificate fingerprint is (?:[0-9A-F]{2}:){31}[0-9A-F]{2}, but the inventory pins (?:AB:){31}AB/,
       ],
       ['system', (yaml) => yaml.replace(/ {2}tls: .*\n/, ''), /cannot reach .*(certificate|self.signed)/i],
     ];
@@ -121,7 +121,7 @@ describe('the API', { concurrency: 2 }, () => {
       4,
       /lacks Sys\.Audit on \/ — pveum acl modify \/ --users lab@pve --tokens 'lab@pve!proxwarden' --roles ProxWardenSee/,
     ],
-    ['/vms', 'VM.Audit', 4, /is not in cluster home\n {2}→ .*the token needs VM\.Audit on \/vms/],
+    ['/vms', 'VM.Audit', 4, /was not found in cluster home\n {2}→ .*the token needs VM\.Audit on \/vms/],
     [
       '/vms',
       'VM.PowerMgmt',
@@ -135,7 +135,7 @@ describe('the API', { concurrency: 2 }, () => {
       1,
       /lacks VM\.Backup on \/vms\/101 — pveum acl modify \/vms .* --roles ProxWarden /,
     ],
-    ['/storage/nas', 'Datastore.Audit', 4, /can't see the backup storage nas.*\n {2}→ .*Datastore\.Audit/],
+    ['/storage/nas', 'Datastore.Audit', 4, /the backup storage nas is not available on pve1.*\n {2}→ .*Datastore\.Audit/],
     [
       '/storage/local',
       'Datastore.AllocateSpace',
@@ -148,7 +148,7 @@ describe('the API', { concurrency: 2 }, () => {
       4,
       // Proxmox VE lists only the bridges that the token may use. A task that gets this far reports the reason itself
       // (task.test.ts).
-      /there is no bridge vmbr0 for net0[^]*a token without SDN\.Use on it does not see it/,
+      /there is no bridge vmbr0 for net0[^]*if it exists, the token lacks SDN\.Use on it/,
     ],
   ];
   for (const [path, privilege, code, says] of PRIVILEGES)

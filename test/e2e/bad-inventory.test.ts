@@ -32,7 +32,7 @@ const refused = async (place: Place, words: readonly string[], code: number, say
 
 /** Typical mistakes and their messages, which give the line and column of the mistake. */
 const MISTAKES: readonly (readonly [string, (yaml: string) => string, RegExp])[] = [
-  ['invalid YAML', (y) => y.replace('cluster: home', 'cluster: "home'), /home\.yaml:\d+:\d+: is not YAML/],
+  ['invalid YAML', (y) => y.replace('cluster: home', 'cluster: "home'), /home\.yaml:\d+:\d+: invalid YAML/],
   [
     'a duplicate vmid',
     (y) => y.replace('vmid: 103', 'vmid: 101'),
@@ -104,7 +104,7 @@ test('refuses names that are not in the inventory', async (t) => {
     { mode: 0o600 },
   );
   writeFileSync(join(place.dir, '.lab', 'ca.pem'), '');
-  const nobody = /^proxwarden: there is no nobody in the inventory \(dns, db, web, wiki, homeassistant\)\n$/;
+  const nobody = /^proxwarden: unknown guest nobody \(the inventory has dns, db, web, wiki, homeassistant\)\n$/;
   for (const words of [
     ['check', 'nobody'],
     ['check-and-failover', 'nobody'],
@@ -126,7 +126,7 @@ test('refuses names that are not in the inventory', async (t) => {
   const node = /node pve9 is not in the inventory \(nodes: pve1, pve2, pve3\)/;
   await refused(place, ['fence', 'confirm', 'pve9'], 2, node);
   await refused(place, ['fence', 'status', 'pve9'], 2, node);
-  await refused(place, ['fence', 'confirm'], 2, /which node\? `fence confirm NODE`/);
+  await refused(place, ['fence', 'confirm'], 2, /missing node name; run `proxwarden fence confirm NODE`/);
   await refused(
     place,
     ['fence', 'confirm', 'pve1'],
@@ -156,8 +156,8 @@ test('refuses invalid flags and arguments', async (t) => {
     ['failover', /missing argument; usage: proxwarden failover NAME/],
     ['restore dns --vmid some', /--vmid must be an integer from 100 to 999999999/],
     ['restore dns --vmid 99', /--vmid must be an integer from 100 to 999999999/],
-    ['check --verbose', /there is no argument or flag: --verbose \(see `proxwarden check --help`\)/],
-    ['ack dns web', /there is no argument or flag: web/],
+    ['check --verbose', /unknown argument or flag: --verbose \(see `proxwarden check --help`\)/],
+    ['ack dns web', /unknown argument or flag: web/],
     ['fence cut pve1', /invalid action "cut"; choose from status, test, confirm, off, on/],
     ['check --log-level loud', /invalid log-level "loud"; choose from error, warn, info, debug/],
   ];
@@ -189,7 +189,7 @@ test('refuses a token that is missing, malformed or readable by other users', as
   );
   rmSync(token);
   writeFileSync(token, 'lab@pve!proxwarden=00000000-0000-4000-8000-000000000000\n', { mode: 0o644 });
-  await refused(place, ['check'], 2, /token .*(others|mode 644|chmod)/);
+  await refused(place, ['check'], 2, /token is accessible to other users\n {2}→ run `chmod 600 /);
   const fromEnv = inventory(t, (y) => y.replace('file:.lab/token', 'env:PROXWARDEN_E2E_TOKEN'));
   await refused(fromEnv, ['check'], 2, /the environment variable PROXWARDEN_E2E_TOKEN, .* is not set/);
 });

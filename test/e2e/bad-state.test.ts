@@ -76,7 +76,7 @@ describe('the state directory', { concurrency: 3 }, () => {
       /the state directory .*link is a symbolic link; specify its target with --state/,
     );
     chmodSync(stage.state, 0o777);
-    assertRefused(await stage.run('check'), 2, /can be written by other users \(mode 777\).*chmod go-w/);
+    assertRefused(await stage.run('check'), 2, /is writable by other users \(mode 777\).*chmod go-w/);
   });
 
   test('a run reports a read-only directory and changes nothing', async (t) => {
@@ -89,7 +89,7 @@ describe('the state directory', { concurrency: 3 }, () => {
     await stage.nodeDies('pve1');
     await sleep(600);
     const run = await stage.run('check-and-failover');
-    assertRefused(run, 1, /cannot .*: read-only file system — nothing was changed; /);
+    assertRefused(run, 1, /cannot .*: read-only file system \(nothing was changed\); /);
     assertRefused(await stage.run('failover', 'dns'), 1, /cannot .*: read-only file system/);
     assert.deepEqual(await tasksOf(stage), []);
     assert.equal(readFileSync(join(stage.state, 'state.json'), 'utf8'), before);
@@ -112,7 +112,7 @@ describe('the state directory', { concurrency: 3 }, () => {
     assertRefused(
       await stage.run('check-and-failover'),
       1,
-      /cannot .*: no space left on device — nothing was changed; free/,
+      /cannot .*: no space left on device \(nothing was changed\); free/,
     );
     assert.equal(readFileSync(join(stage.state, 'state.json'), 'utf8'), before);
     assert.deepEqual(await tasksOf(stage), []);

@@ -16,7 +16,7 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
     assert.equal(node.code, 4, told(node));
     assert.match(
       node.stderr,
-      /^proxwarden: web was not failed over: target: .*there is no node pve9 in cluster home\n/,
+      /^proxwarden: web was not failed over: target: .*there is no node pve9 in cluster home\)\n/,
     );
     const restore = await stage.run('restore', 'web', '--to', 'pve9', '--vmid', '901');
     assertRefused(restore, 4, /cannot restore web: home\/pve9: there is no node pve9 in cluster home/);
@@ -27,7 +27,7 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
     assert.equal(target.code, 4, told(target));
     assert.match(
       target.stderr,
-      /backup: pve1 can't see the backup storage nowhere.*\n {2}→ compare backup\.storage/,
+      /backup: the backup storage nowhere is not available on pve1.*\n {2}→ compare backup\.storage/,
     );
     const backup = await run(nowhere, 'backup', 'web');
     assert.equal(backup.code, 1, told(backup));
@@ -36,7 +36,7 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
       yaml.replace('restoreStorage: local', 'restoreStorage: nowhere'),
     );
     const to = await run(disk, 'failover', 'web', '--planned');
-    assert.match(to.stderr, /home\/pve3: storage nowhere is not there/, told(to));
+    assert.match(to.stderr, /home\/pve3: storage nowhere was not found/, told(to));
     assert.equal(to.code, 4);
     assertUntouched(stage);
     assert.deepEqual(await tasksOf(stage), ['vzdump 102'], 'only the requested backup may run');
@@ -54,7 +54,7 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
     const accept = /`proxwarden failover dns --backup (\S+) --accept-data-loss (\d+h)`/.exec(old.stderr);
     assert.match(
       old.stderr,
-      /backup: the newest usable backup is 4 h old, and backup.maxAge is 1 h\n/,
+      /backup: the newest usable backup is 4 h old, but backup.maxAge is 1 h\n/,
       told(old),
     );
     const [, volid = '', age = ''] = accept ?? [];
@@ -62,7 +62,7 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
     assert.equal(none.code, 4, told(none));
     assert.match(
       none.stderr,
-      /there is no backup nas:backup\/none\.tar\.zst of dns on nas\n {2}→ `proxwarden backup list dns`/,
+      /there is no backup nas:backup\/none\.tar\.zst of dns on nas\n {2}→ run `proxwarden backup list dns`/,
     );
     const empty = stage.inventory('empty', (yaml) => yaml.replace('storage: nas', 'storage: local'));
     const nothing = await run(empty);
@@ -73,7 +73,7 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
     assert.deepEqual(await tasksOf(stage), []);
     const done = await run(strict, '--backup', volid, '--accept-data-loss', age);
     assert.equal(done.code, 0, told(done));
-    assert.match(done.stdout, /^dns runs on pve2 as CT 1000101\n$/);
+    assert.match(done.stdout, /^dns is running on pve2 as CT 1000101\n$/);
   });
 
   test('a copy takes the next vmid if an unrelated guest has its own', async (t) => {
@@ -89,10 +89,10 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
     });
     assert.equal((await stage.run('check-and-failover')).code, 0);
     const by = await stage.run('restore', 'dns', '--to', 'pve2', '--vmid', '1000101');
-    assertRefused(by, 4, /cannot restore dns: home\/pve2: vmid 1000101 is taken by stranger on pve3/);
+    assertRefused(by, 4, /cannot restore dns: home\/pve2: vmid 1000101 is in use by stranger on pve3/);
     const planned = await stage.run('failover', 'dns', '--planned');
     assert.equal(planned.code, 0, told(planned));
-    assert.match(planned.stdout, /^dns runs on pve2 as CT 2000101\n$/);
+    assert.match(planned.stdout, /^dns is running on pve2 as CT 2000101\n$/);
     // The same applies if none of the vmids in failover.vmids is free.
     const dir = stage.inventory('vmids', (yaml) =>
       yaml.replace('    priority: 1\n', '    priority: 1\n    failover: { vmids: [1000101, 2000101] }\n'),
@@ -107,7 +107,7 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
       stage.state,
     ]);
     assert.equal(again.code, 0, told(again));
-    assert.match(again.stdout, /^dns runs on pve\d as CT 3000101\n$/);
+    assert.match(again.stdout, /^dns is running on pve\d as CT 3000101\n$/);
     assert.deepEqual(stage.running(), ['db', 'dns', 'stranger', 'web', 'wiki']);
   });
 

@@ -30,15 +30,15 @@ describe('the command line', { concurrency: 3 }, () => {
     assertRefused(
       await proxwarden(['chekc']),
       2,
-      /unknown command chekc: did you mean check\? \(see `proxwarden --help`\)/,
+      /unknown command chekc; did you mean check\? \(see `proxwarden --help`\)/,
     );
     assertRefused(await proxwarden(['--frobnicate']), 2, /--help/);
     assertRefused(
       await proxwarden(['status', '--frobnicate=3']),
       2,
-      /there is no argument or flag: --frobnicate /,
+      /unknown argument or flag: --frobnicate /,
     );
-    assertRefused(await proxwarden(['status', '--sate', 'x']), 2, /flag: --sate: did you mean --state\?/);
+    assertRefused(await proxwarden(['status', '--sate', 'x']), 2, /flag: --sate; did you mean --state\?/);
     assertRefused(await proxwarden(['--inventory', 'demo', 'check']), 2, /proxwarden: /);
   });
 

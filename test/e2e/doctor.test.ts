@@ -37,20 +37,20 @@ test('doctor checks the example cluster, and reports an unsafe or rejected token
   );
   assert.match(
     dies[0]?.text ?? '',
-    /pve1 is powered off, the backup of 4 h( 1 min)? ago \(([\d-]+ )?\d\d:\d\d\) is restored on pve2/,
+    /pve1 would be fenced, .*the backup of 4 h( 1 min)? ago \(([\d-]+ )?\d\d:\d\d\) would be restored on pve2/,
   );
   // The certificates were really read.
   assert.equal(report.subjects.filter((s) => s.kind === 'endpoint' && s.level === 'ok').length, 3);
 
   const text = await stage.run('doctor', 'dns');
-  assert.match(text.stdout, /container +dns/);
+  assert.match(text.stdout, /guest +dns/);
   assert.doesNotMatch(text.stdout, /\bweb\b/);
 
   const audit = await stage.run('audit', 'web', 'db');
   assert.equal(audit.code, 0, told(audit));
   assert.match(
     audit.stdout,
-    /^pve1 dies: web comes back by itself\n[^]*\npve2 dies: db comes back by itself\n/,
+    /^If pve1 fails: web would recover automatically\n[^]*\nIf pve2 fails: db would recover automatically\n/,
   );
 
   const token = join(stage.dir, '.lab', 'token');

@@ -50,10 +50,10 @@ describe('init', { concurrency: 3 }, () => {
     const options = { cwd: stage.folder };
     const ran = await inProcess(words, options);
     assert.equal(ran.code, 0, told(ran));
-    assert.match(ran.stdout, /^wrote by-flags\/home\.yaml: 3 nodes, 7 containers \(2 off\), 2 left out\n/);
+    assert.match(ran.stdout, /^wrote by-flags\/home\.yaml: 3 nodes, 7 guests \(2 off\), 2 left out\n/);
     assert.match(
       ran.stdout,
-      /\nnext: look at \d+ places marked REVIEW in it, then type `proxwarden doctor --inventory by-flags`/,
+      /\nnext: check \d+ comments marked REVIEW in the file, then run `proxwarden doctor --inventory by-flags`/,
     );
     assert.deepEqual(readdirSync(dir), ['home.yaml']);
     const text = readFileSync(join(dir, 'home.yaml'), 'utf8');

@@ -73,7 +73,7 @@ describe('an interrupted process', { concurrency: 3 }, () => {
     const resumed = await stage.run('failover', 'web', '--resume', id);
     const all = `${told}--- resumed:\n${resumed.stdout}${resumed.stderr}`;
     assert.match(resumed.stderr, new RegExp(`web: ${id} resumed after `), all);
-    assert.match(resumed.stderr, new RegExp(`web: ${id} done: web runs on `), all);
+    assert.match(resumed.stderr, new RegExp(`web: ${id} done: web is running on `), all);
     assert.deepEqual(stage.running(), ['db', 'dns', 'web', 'wiki'], all);
     assert.deepEqual(stage.lab.violations, [], all);
     const done = stage.lab.events.slice(seen).filter((e) => / (restored|started) /.test(e.text));
@@ -87,7 +87,7 @@ describe('an interrupted process', { concurrency: 3 }, () => {
     await stage.nodeDies('pve1');
     const first = await stopAt(
       (meanwhile) => proxwarden(['check-and-failover', ...places(stage)], { meanwhile }),
-      /dns: fence home\/pve1: /,
+      /dns: fence (?:home\/)?pve1: /,
       'SIGINT',
     );
     assert.equal(first.code, 1, first.stderr);

@@ -95,7 +95,7 @@ describe('kill -9 at random instants', { concurrency: 3 }, () => {
       assert.deepEqual(stage.lab.violations, [], told(runs));
       const status = await stage.run('status', 'web');
       assert.match(status.stdout, /failover web: done/, told(runs));
-      assert.match(status.stdout, /pve3\/1000102@1/, told(runs));
+      assert.match(status.stdout, /CT 1000102 on pve3/, told(runs));
       // Regardless of the kills, the restore, the start and the copy's first backup were each requested exactly once.
       assert.deepEqual(
         await tasksOf(stage),

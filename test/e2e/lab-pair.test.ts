@@ -35,13 +35,13 @@ test('in a two-node lab, guests fail over to pve2 after pve1 is powered off', as
   const off = await type('fence off pve1 --yes pve1');
   assert.equal(off.code, 0, told(off));
   let said = '';
-  for (let run = 0; run < RUNS_MOST && !/web runs on pve2/.test(said); run += 1) {
+  for (let run = 0; run < RUNS_MOST && !/web is running on pve2/.test(said); run += 1) {
     await sleep(600);
     said += told(await type('check-and-failover'));
   }
   assert.match(said, /lower expected votes: pve2 has quorum without pve1/);
-  assert.match(said, /dns runs on pve2 as CT 1000101/);
-  assert.match(said, /web runs on pve2 as CT 1000102/);
+  assert.match(said, /dns is running on pve2 as CT 1000101/);
+  assert.match(said, /web is running on pve2 as CT 1000102/);
   const truth = await type('lab status');
   assert.match(truth.stdout, /no split-brain recorded/);
 });

@@ -57,12 +57,12 @@ test('notify test and notify status report deliveries, and a run sends alerts an
   await sleep(600);
   stage.lab.breakService('wiki');
   const down = await stage.run('check-and-failover');
-  assert.match(down.stderr, /warning: cannot notify phone \(webhook\): it answers 503\n/);
+  assert.match(down.stderr, /warning: cannot notify phone \(webhook\): HTTP 503\n/);
   const waits = await stage.run('notify', 'status');
   assert.deepEqual(
     [
       waits.code,
-      /phone +.*(?:ago|now) +1 +wiki is down +cannot notify phone \(webhook\): it answers 503/.test(
+      /phone +.*(?:ago|now) +1 +wiki is down +cannot notify phone \(webhook\): HTTP 503/.test(
         waits.stdout,
       ),
     ],

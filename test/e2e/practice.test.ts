@@ -33,7 +33,7 @@ test('init completes in the lab without writing to the default locations of a re
       [/Address of one node.*: /, shown(/address of a node +(\S+)/)],
       [new RegExp(`${half}[^]*Does the fingerprint match\\? `), 'yes'],
       [/Password of root@pam.*: /, shown(/password of root +(\S+)/)],
-      [/a user {4}proxwarden@pve[^]*Apply these changes\? /, ''],
+      [/user +proxwarden@pve[^]*Apply these changes\? /, ''],
       [/Where should alerts go\? \[none\] /, ''],
       [/Add smart plugs now\? \[no\] /, ''],
       [/A test restore of \w+[^]*Run the test restore now\? /, ''],

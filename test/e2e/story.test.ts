@@ -71,7 +71,7 @@ describe("an operator's commands in sequence", () => {
     const table = await stage.run('check', 'dns');
     assert.match(
       table.stdout,
-      /^CONTAINER +MODE.*\ndns +protect +healthy +0\/1 +pve1\/101@0 .*probes pass.*\n$/,
+      /^GUEST +MODE.*\ndns +protect +healthy +0 +CT 101 on pve1 .*checks pass.*\n$/,
     );
     const decide = await stage.run('decide', '--json');
     assert.equal(decide.code, 0, told(decide));
@@ -126,9 +126,9 @@ describe("an operator's commands in sequence", () => {
     assert.equal(dry.code, 3, told(dry));
     assert.match(
       dry.stdout,
-      /^db: failover: stop and back up CT 103 on pve2, restore it on pve3 as CT 1000103/,
+      /^db: failover: would stop and back up CT 103 on pve2, then restore it on pve3 as CT 1000103/,
     );
-    const id = /^plan ([0-9a-f]{12}), holds for 30 min: `proxwarden failover db --plan \1`$/m.exec(
+    const id = /to execute this plan within 30 min, run `proxwarden failover db --plan ([0-9a-f]{12})`$/m.exec(
       dry.stdout,
     )?.[1];
     assert.ok(id !== undefined, told(dry));
@@ -154,7 +154,7 @@ describe("an operator's commands in sequence", () => {
     assertRefused(
       await stage.run('failover', 'db', '--plan', id),
       4,
-      /plan [0-9a-f]+ is stale because the situation has changed \(db: .*\n {2}→ run `failover db --dry-run` again, with the same flags/,
+      /plan [0-9a-f]+ is stale because the situation has changed \(db: .*\n {2}→ run `proxwarden failover db --dry-run` again, with the same flags/,
     );
   });
 
@@ -172,7 +172,7 @@ describe("an operator's commands in sequence", () => {
     assert.match(again.stdout, new RegExp(`\\nplan ${id},`), 'a second dispatch finds the same plan');
     const done = await stage.run('failover', 'dns', '--plan', id);
     assert.equal(done.code, 0, told(done));
-    assert.match(done.stdout, /^dns runs on pve2 as CT 1000101\n$/);
+    assert.match(done.stdout, /^dns is running on pve2 as CT 1000101\n$/);
     const stale = await stage.run('failover', 'dns', '--plan', id);
     assert.equal(stale.code, 4, told(stale));
     assert.match(
@@ -209,8 +209,8 @@ describe("an operator's commands in sequence", () => {
     assert.equal(dry.code, 3, told(dry));
     const run = await stage.run('check-and-failover');
     assert.equal(run.code, 0, told(run));
-    assert.match(run.stderr, /dns: the older CT 101 on pve1 is back/);
-    assert.match(run.stderr, /web: the older CT 102 on pve1 is back/);
+    assert.match(run.stderr, /dns: the old copy CT 101 on pve1 is back/);
+    assert.match(run.stderr, /web: the old copy CT 102 on pve1 is back/);
     const next = await stage.run('check-and-failover');
     assert.equal(next.code, 0, told(next));
     // The guest that moved last counts as up after its second healthy run.
@@ -226,7 +226,7 @@ describe("an operator's commands in sequence", () => {
   test('status reports the failover from the state alone, and the hook has run', async () => {
     const status = await stage.run('status');
     assert.equal(status.code, 0, told(status));
-    assert.match(status.stdout, /^dns +protect +healthy +0\/1 +pve2\/1000101@1 .*failed over \S+ s ago; /m);
+    assert.match(status.stdout, /^dns +protect +healthy +0 +CT 1000101 on pve2 .*failed over \S+ s ago; /m);
     assert.match(status.stdout, /^last run: (?:just now|\d)/m);
     assert.match(status.stdout, /^op-\S+ {2}failover web: done$/m);
     assert.match(readFileSync(join(stage.dir, '.lab', 'hooks.log'), 'utf8'), /dns/);
@@ -251,7 +251,7 @@ describe("an operator's commands in sequence", () => {
     assert.equal(run.stdout, '4 of 4 guests healthy\n');
     assert.match(run.stderr, /web: restart: restart CT 1000102 on pve3 because its service does not respond/);
     const status = await stage.run('status', 'web');
-    assert.match(status.stdout, /failed over .*; it answers/);
+    assert.match(status.stdout, /failed over .*; passes its checks/);
   });
 
   test('ack, fence status and validate print JSON', async () => {

@@ -93,6 +93,6 @@ test('validate warns about settings that virtual machines do not support', async
   assert.equal(said.code, 0, told(said));
   assert.match(
     said.stderr,
-    /homeassistant is a VM: failover\.restoreVia: shell is for containers only → set failover\.restoreVia: api for it/,
+    /homeassistant is a VM: failover\.restoreVia: shell is for containers only → set failover\.restoreVia: api for this VM/,
   );
 });

@@ -17,7 +17,7 @@ test('a huge number of unknown keys is refused quickly, and the inventory files 
   assert.ok(user < 6_000_000, `${user / 1000} ms`);
   const filler = `limits: {}\n#${'x'.repeat(1024 ** 2 - 20)}\n`;
   const many = folder(t, Object.fromEntries(['a', 'b', 'c', 'd', 'e'].map((n) => [`${n}.yaml`, filler])));
-  assert.match(linesIn(many).join(), /holds more than 4 MiB of inventory files/);
+  assert.match(linesIn(many).join(), /contains more than 4 MiB of inventory files/);
 });
 
 test('a program that was replaced by a link after the inventory was loaded is not run', (t) => {

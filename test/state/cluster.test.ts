@@ -222,7 +222,7 @@ describe('a state directory on pmxcfs', () => {
       const store = cluster.operations('pve1');
       assert.throws(
         () => store.as((s) => s.create({ ...draftOperation(ID, 'dns'), reason: 'x'.repeat(1_100_000) })),
-        { name: 'StateError', message: /1 MiB at most — nothing was changed; use several state folders/ },
+        { name: 'StateError', message: /limited to 1 MiB \(nothing was changed\); .*several state directories/ },
       );
       assert.deepEqual(readdirSync(join(cluster.folder, 'pve', 'proxwarden', 'operations')), []);
     });

@@ -101,13 +101,13 @@ describe('DurableJson', () => {
   test('refuses an empty, truncated or invalid file with the position, and leaves it unchanged', () => {
     refused(
       '',
-      /counter file .*counter\.json is corrupt \(empty file\) — it was left as it is; move it away/,
+      /counter file .*counter\.json is corrupt \(empty file\) and was left unchanged; move it away/,
     );
     refused('  \n', /empty file/);
-    refused('{"version":1,"cou', /line 1, column 14: not JSON/);
+    refused('{"version":1,"cou', /line 1, column 14: invalid JSON/);
     refused('{"version":1,"count":', /unexpected end of file/);
     refused('\0\0\0\0', /line 1, column 1/);
-    refused('{\n  "version": 1,\n  "count": {,}\n}', /line 3, column 13: not JSON/);
+    refused('{\n  "version": 1,\n  "count": {,}\n}', /line 3, column 13: invalid JSON/);
     refused('{"version":1,"count":{"now":"3"}}', /count\.now: Invalid input: expected number/);
     refused('[]', /the top: /);
   });
@@ -115,7 +115,7 @@ describe('DurableJson', () => {
   test('refuses a newer or older format, and never overwrites a newer one', () => {
     const newer = /was written by a newer version of ProxWarden \(format 2, supported: 1\)/;
     refused('{"version":2,"anything":[]}', newer);
-    refused('{"version":0,"count":{"now":3}}', /is of an older format \(0\) .* \(it reads 1\)/);
+    refused('{"version":0,"count":{"now":3}}', /has format 0, .* \(oldest supported: 1\)/);
     const file = fileWith('{\n "version": 12, "anything": []}');
     assert.throws(() => file.write({ version: 1, count: { now: 3 } }), {
       name: 'StateError',
@@ -130,7 +130,7 @@ describe('DurableJson', () => {
     const before = process.resourceUsage().maxRSS;
     assert.throws(() => file.read(), {
       name: 'StateError',
-      message: /cannot read .*counter\.json: it is larger than 64 MiB.* left as it is; see what it holds/,
+      message: /cannot read .*counter\.json: the file is larger than 64 MiB, .*; inspect it/,
     });
     assert.ok(process.resourceUsage().maxRSS - before < 300 * 1024);
     const large = join(newDir(), 'large.json');
@@ -138,7 +138,7 @@ describe('DurableJson', () => {
     const other = new DurableJson(large, { schema, version: 1, what: 'file', advice: '' });
     assert.throws(() => other.write({ version: 1, text: 'x'.repeat(64 * 1024 ** 2) }), {
       name: 'StateError',
-      message: /it would be larger than 64 MiB — nothing was changed/,
+      message: /the file would exceed 64 MiB \(nothing was changed\)/,
     });
     assert.ok(!existsSync(large));
   });
@@ -155,7 +155,7 @@ test('a node that loses quorum during a write reports that, and leaves its work 
     const error = Object.assign(new Error(code), { code });
     const said = fileFailure('/etc/pve/proxwarden/state.json', 'write /etc/pve/proxwarden/state.json', error);
     assert.ok(said instanceof StandbyError, code);
-    assert.match(said.message, /lost its connection to the cluster meanwhile, so the others may have/);
+    assert.match(said.message, /lost its connection to the cluster during the write, so the change may or may not have/);
     assert.match(
       fileFailure('/var/lib/proxwarden/state.json', 'write /var/lib/proxwarden/state.json', error).message,
       /nothing was changed/,

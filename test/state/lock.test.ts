@@ -112,7 +112,7 @@ describe('the lock', () => {
       withLock(dir, { clock }, () => assert.fail('must not run')),
       (error) => {
         assert.ok(error instanceof LockedError);
-        assert.match(error.message, /process 77 on other-host\.example, which cannot be seen/);
+        assert.match(error.message, /process 77 on other-host\.example, and \S+ cannot check whether that process is still running/);
         assert.match(error.hint ?? '', /ln -sfn released .*lock\/000000007$/);
         return true;
       },
@@ -124,7 +124,7 @@ describe('the lock', () => {
     lutimesSync(ticketPath(join(dir, 'lock'), 7), earlier, earlier);
     await assert.rejects(
       withLock(dir, { clock }, () => assert.fail('must not run')),
-      { name: 'StateError', exitCode: 1, message: /cannot be seen .* for more than 15 minutes/ },
+      { name: 'StateError', exitCode: 1, message: /cannot check whether that process is still running .* for more than 15 minutes/ },
     );
   });
 
@@ -138,7 +138,7 @@ describe('the lock', () => {
     const rebooted = lockedBy({ ...here, started: [ticks, space, 'ffffffff', machine].join('@') });
     await assert.rejects(
       withLock(rebooted, { ...system, timeoutMs: 0 }, () => 1),
-      /cannot be seen/,
+      /cannot check whether that process is still running/,
       'created after this boot, so by a clone of this machine',
     );
     const earlier = Date.now() / 1000 - uptime() - 60;
@@ -147,7 +147,7 @@ describe('the lock', () => {
     const container = lockedBy({ ...here, pid: 4_000_000, started: ['1', '1', boot, machine].join('@') });
     await assert.rejects(
       withLock(container, { ...system, timeoutMs: 0 }, () => 1),
-      /cannot be seen/,
+      /cannot check whether that process is still running/,
     );
     const namesake = lockedBy({
       ...here,
@@ -156,7 +156,7 @@ describe('the lock', () => {
     });
     await assert.rejects(
       withLock(namesake, { ...system, timeoutMs: 0 }, () => 1),
-      /cannot be seen/,
+      /cannot check whether that process is still running/,
     );
     return undefined;
   });

@@ -79,7 +79,7 @@ describe('a disk', () => {
       const came = await attemptAll(disk.dir);
       // An event needs no new file, and one that the full disk has cut is ignored.
       if (how === 'files') delete came['write an event'];
-      faults += assertRefused(came, /^StateError: cannot .*: no space left on device — .*; free up space/);
+      faults += assertRefused(came, /^StateError: cannot .*: no space left on device \(.*\); free up space/);
       assert.deepEqual(contents(disk.dir), full);
       removeBallast(disk.dir);
       assertAllDone(await attemptAll(disk.dir));
@@ -94,7 +94,7 @@ describe('a disk', () => {
     disk.remount('ro');
     faults += assertRefused(
       await attemptAll(disk.dir),
-      /^StateError: cannot .*: read-only file system — .*; mount it writable or name another folder with --state/,
+      /^StateError: cannot .*: read-only file system \(.*\); remount it read-write, or specify another directory with --state/,
     );
     assert.deepEqual(contents(disk.dir), before);
     disk.remount('rw');
@@ -116,7 +116,7 @@ describe('a disk', () => {
     mkdirSync(dir, { mode: 0o700 });
     await fillState(dir);
     const before = contents(dir);
-    const denied = /^StateError: cannot .*: permission denied — .*; run as the owner of the directory/;
+    const denied = /^StateError: cannot .*: permission denied \(.*\); run as the owner of the directory/;
     for (const [what, said] of Object.entries(await asNobody(dir))) assert.match(said, denied, what);
     chmodSync(dir, 0o755);
     faults += Object.values(await asNobody(dir)).filter((said) => denied.test(said)).length;

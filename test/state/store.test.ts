@@ -43,7 +43,7 @@ describe('openState', () => {
       chmodSync(dir, mode);
       assert.throws(() => openState(dir, deps), {
         exitCode: 2,
-        message: /can be written by other users.*chmod go-w/,
+        message: /is writable by other users.*chmod go-w/,
       });
     }
     chmodSync(dir, 0o755);
@@ -101,7 +101,7 @@ describe('update', () => {
     const path = join(store.dir, 'state.json');
     const good = readFileSync(path, 'utf8');
     for (const [text, words] of [
-      ['', /state file .*state\.json is corrupt \(empty file\).*lineage lines rebuild what matters/],
+      ['', /state file .*state\.json is corrupt \(empty file\).*rebuilds the state from the lineage/],
       [good.slice(0, good.length / 2), /is corrupt \(unexpected end of file|is corrupt \(line/],
       [good.replace('"version": 1', '"version": 2'), /newer version of ProxWarden/],
       [good.replace('"lastRunAt": 1', '"lastRunAt": "1"'), /lastRunAt: Invalid input/],

@@ -104,7 +104,7 @@ async function assertObservation(dir: string): Promise<void> {
   const path = join(dir, 'observation.json');
   const read = (): Observation => readObservation(dir, { now: clock.now(), maxAgeMs: MINUTES });
   if (Old.parse(jsonOf(path)).version === 1)
-    assert.match((await refusal(read, path)).message, /older format \(1\).*`proxwarden check` looks again/);
+    assert.match((await refusal(read, path)).message, /has format 1, .*run `proxwarden check`/);
   else assertHolds(read(), jsonOf(path));
   const fresh = readObservation(newest, { now: clock.now(), maxAgeMs: MINUTES });
   writeObservation(dir, fresh);
@@ -178,9 +178,9 @@ describe('refuses and leaves unchanged', () => {
       const wrong: [content: string | Buffer, words: RegExp, foreign?: true][] = [
         ...Array.from({ length: Math.ceil((text.length - 2) / step) }, (_, n): [string, RegExp] => [
           cut(n * step),
-          /is corrupt \((empty file|unexpected end of file|line \d+, column \d+: not JSON)\) — it was left as it is; `?\w/,
+          /is corrupt \((empty file|unexpected end of file|line \d+, column \d+: invalid JSON)\) and was left unchanged; `?\w/,
         ]),
-        [Buffer.alloc(good.length), /is corrupt \(line 1, column 1: not JSON\)/],
+        [Buffer.alloc(good.length), /is corrupt \(line 1, column 1: invalid JSON\)/],
         [Buffer.concat([good.subarray(0, 512), Buffer.alloc(good.length - 512)]), /is corrupt/],
         [`${text}${text}`, /is corrupt \(line/],
         ['[]', /is corrupt \(the top: /],
@@ -189,7 +189,7 @@ describe('refuses and leaves unchanged', () => {
           /newer version of ProxWarden \(format 9, supported: \d\)/,
           true,
         ],
-        [text.replace(/"version": ?\d/, '"version": 0'), /older format \(0\).* \(it reads \d\)/],
+        [text.replace(/"version": ?\d/, '"version": 0'), /has format 0, .* \(oldest supported: \d\)/],
       ];
       for (const [content, words] of wrong) {
         writeFileSync(path, content);
@@ -253,7 +253,7 @@ describe('a missing state', () => {
     const observation = readObservation(newest, { now: clock.now(), maxAgeMs: MINUTES });
     const [op] = openOperations(newest, deps).list().operations;
     rmSync(dir, { recursive: true });
-    const gone = /there is no such folder — .*see what became of it/;
+    const gone = /no such directory \(.*check whether it was removed/;
     for (const write of [
       () => store.update(() => undefined),
       () => op !== undefined && openOperations(dir, deps).save(op),
