@@ -260,7 +260,7 @@ test('the workflows run in a separate inventory repository, with the installed p
       assert.ok(!stage.lab.status().containers.some((c) => c.vmid === 1000103));
       const done = await dispatch({ container: 'db', mode: 'planned', plan: id, confirm: 'db' });
       assert.equal(done.code, 0, says(done));
-      assert.match(done.summary, /db runs on pve3 as CT 1000103/);
+      assert.match(done.summary, /db is running on pve3 as CT 1000103/);
       assert.doesNotMatch(done.summary, /^::/m);
       assert.match(done.log, /^::group::db: op-/m);
       const again = await dispatch({ container: 'db', mode: 'planned', plan: id, confirm: 'db' });
@@ -276,7 +276,7 @@ test('the workflows run in a separate inventory repository, with the installed p
     const made = github.things.find(({ kind }) => kind === 'pull');
     assert.match(
       made?.body ?? '',
-      /^<!-- proxwarden\/drift -->\n[\s\S]*db runs as pve3\/1000103@1, and its home is pve2/,
+      /^<!-- proxwarden\/drift -->\n[\s\S]*db runs as CT 1000103 on pve3, but its home node is pve2/,
     );
     git(work, 'fetch', '--quiet', 'origin');
     const diff = git(work, 'diff', '-U0', 'origin/main', 'origin/proxwarden/drift');

@@ -65,11 +65,7 @@ describe('the API', { concurrency: 2 }, () => {
         /cannot reach https:\/\/127\.0\.0\.1:\d+(?: of cluster home)?: connection refused/,
       ],
       ['plain', at(plain), /cannot reach .*: the port does not use TLS \(HTTPS\)/],
-      [
-        'html',
-        at(html),
-        /the response from .* is a web page, not JSON, so this is not a Proxmox VE API/,
-      ],
+      ['html', at(html), /the response from .* is a web page, not JSON, so this is not a Proxmox VE API/],
       [
         'pinned',
         (yaml) => yaml.replace('{ ca: .lab/ca.pem }', `{ fingerprint: "${'AB:'.repeat(31)}AB" }`),
@@ -135,7 +131,12 @@ describe('the API', { concurrency: 2 }, () => {
       1,
       /lacks VM\.Backup on \/vms\/101 — pveum acl modify \/vms .* --roles ProxWarden /,
     ],
-    ['/storage/nas', 'Datastore.Audit', 4, /the backup storage nas is not available on pve1.*\n {2}→ .*Datastore\.Audit/],
+    [
+      '/storage/nas',
+      'Datastore.Audit',
+      4,
+      /the backup storage nas is not available on pve1.*\n {2}→ .*Datastore\.Audit/,
+    ],
     [
       '/storage/local',
       'Datastore.AllocateSpace',

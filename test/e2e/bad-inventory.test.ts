@@ -104,7 +104,8 @@ test('refuses names that are not in the inventory', async (t) => {
     { mode: 0o600 },
   );
   writeFileSync(join(place.dir, '.lab', 'ca.pem'), '');
-  const nobody = /^proxwarden: unknown guest nobody \(the inventory has dns, db, web, wiki, homeassistant\)\n$/;
+  const nobody =
+    /^proxwarden: unknown guest nobody \(the inventory has dns, db, web, wiki, homeassistant\)\n$/;
   for (const words of [
     ['check', 'nobody'],
     ['check-and-failover', 'nobody'],
@@ -117,12 +118,7 @@ test('refuses names that are not in the inventory', async (t) => {
     ['ack', 'nobody'],
   ])
     await refused(place, words, 2, nobody);
-  await refused(
-    place,
-    ['check', '--cluster', 'away'],
-    2,
-    /unknown cluster away \(the inventory has home\)/,
-  );
+  await refused(place, ['check', '--cluster', 'away'], 2, /unknown cluster away \(the inventory has home\)/);
   const node = /node pve9 is not in the inventory \(nodes: pve1, pve2, pve3\)/;
   await refused(place, ['fence', 'confirm', 'pve9'], 2, node);
   await refused(place, ['fence', 'status', 'pve9'], 2, node);

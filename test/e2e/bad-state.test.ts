@@ -29,7 +29,10 @@ describe('the state directory', { concurrency: 3 }, () => {
     // test/state/versions has other broken files.
     const broken: readonly (readonly [string, RegExp])[] = [
       [text.slice(0, 200), /state file .*state\.json is corrupt/],
-      [text.replace('"version": 1', '"version": 2'), /state\.json was written by a newer version of ProxWarden/],
+      [
+        text.replace('"version": 1', '"version": 2'),
+        /state\.json was written by a newer version of ProxWarden/,
+      ],
     ];
     for (const [wrong, says] of broken) {
       writeFileSync(file, wrong);

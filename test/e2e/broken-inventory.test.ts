@@ -76,7 +76,11 @@ test('an invalid inventory is reported once, and commands fall back to the last 
   rmSync(people);
   heard.length = 0;
   for (let run = 0; run < 2; run += 1)
-    assertRefused(await stage.run('check-and-failover'), 2, /the inventory directory contains no \*\.yaml file/);
+    assertRefused(
+      await stage.run('check-and-failover'),
+      2,
+      /the inventory directory contains no \*\.yaml file/,
+    );
   assert.equal(heard.length, 1);
   assert.match(heard[0] ?? '', /^the inventory is missing: /);
   assertRefused(await stage.run('maintenance', 'dns', '--for', '1h'), 2, /contains no \*\.yaml file/);

@@ -166,7 +166,10 @@ describe('an interrupted process', { concurrency: 3 }, () => {
     });
     const tookMs = performance.now() - sent.at;
     assert.equal(stopped.code, 1, stopped.stdout + stopped.stderr);
-    assert.equal(stopped.stderr, 'proxwarden: interrupted; any operation that had started is recorded in its journal\n');
+    assert.equal(
+      stopped.stderr,
+      'proxwarden: interrupted; any operation that had started is recorded in its journal\n',
+    );
     assert.ok(tookMs < AT_ONCE_MS, `${tookMs}`);
   });
 

@@ -62,9 +62,7 @@ test('notify test and notify status report deliveries, and a run sends alerts an
   assert.deepEqual(
     [
       waits.code,
-      /phone +.*(?:ago|now) +1 +wiki is down +cannot notify phone \(webhook\): HTTP 503/.test(
-        waits.stdout,
-      ),
+      /phone +.*(?:ago|now) +1 +wiki is down +cannot notify phone \(webhook\): HTTP 503/.test(waits.stdout),
     ],
     [1, true],
     told(waits),

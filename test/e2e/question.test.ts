@@ -4,8 +4,7 @@ import { before, describe, test } from 'node:test';
 import { haveTerminal, talk } from './pty.ts';
 import { assertUntouched, openStage, told, type Stage } from './stage.ts';
 
-const QUESTION =
-  /db will be down during this move:\s+stop and back up CT 103[^]*Continue\? \[yes\/no\]/;
+const QUESTION = /db will be down during this move:\s+stop and back up CT 103[^]*Continue\? \[yes\/no\]/;
 
 describe(
   'confirmation before a running guest is stopped',
@@ -35,7 +34,10 @@ describe(
           ...more.map((answer): [RegExp, string] => [again, answer]),
         );
         assert.equal(code, 2, screen);
-        assert.match(screen, /proxwarden: nothing was done\n {2}→ add --dry-run to see the plan and its preconditions\n$/);
+        assert.match(
+          screen,
+          /proxwarden: nothing was done\n {2}→ add --dry-run to see the plan and its preconditions\n$/,
+        );
       }
       const { code, screen } = await typed('failover db --planned', [QUESTION, '\u0003']);
       assert.equal(code, 1, screen);
@@ -55,7 +57,10 @@ describe(
     test('failover and failback proceed on yes, and do not prompt with --yes or without a terminal', async () => {
       const moved = await typed('failover db --planned --to pve3', [QUESTION, 'yes']);
       assert.equal(moved.code, 0, moved.screen);
-      const home = await typed('failback db', [/db will be down during this move:\s+stop and back up[^]*Continue\? \[yes\/no\]/, 'yes']);
+      const home = await typed('failback db', [
+        /db will be down during this move:\s+stop and back up[^]*Continue\? \[yes\/no\]/,
+        'yes',
+      ]);
       assert.equal(home.code, 0, home.screen);
       const unasked = await typed('failover db --planned --to pve3 --yes');
       assert.equal(unasked.code, 0, unasked.screen);

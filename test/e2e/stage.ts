@@ -110,7 +110,11 @@ export function assertClean(words: readonly string[], { stdout, stderr }: Ran): 
   const said = `\`proxwarden ${words.join(' ')}\` printed:\n${all}`;
   for (const secret of secrets) assert.ok(!all.includes(secret), `a secret is in what ${said}`);
   assert.doesNotMatch(all, /^\s+at .+[:(]\d+/m, `a stack trace: ${said}`);
-  assert.doesNotMatch(all, /this is a bug|UnhandledPromise|ExceptionWarning|LeakWarning|ExceededWarning/, said);
+  assert.doesNotMatch(
+    all,
+    /this is a bug|UnhandledPromise|ExceptionWarning|LeakWarning|ExceededWarning/,
+    said,
+  );
   assert.doesNotMatch(all, GARBLED, `garbled letters: ${said}`);
   // oxlint-disable-next-line no-control-regex
   assert.doesNotMatch(all, /\u001b/, `an escape sequence: ${said}`);

@@ -69,10 +69,7 @@ describe("an operator's commands in sequence", () => {
       ],
     );
     const table = await stage.run('check', 'dns');
-    assert.match(
-      table.stdout,
-      /^GUEST +MODE.*\ndns +protect +healthy +0 +CT 101 on pve1 .*checks pass.*\n$/,
-    );
+    assert.match(table.stdout, /^GUEST +MODE.*\ndns +protect +healthy +0 +CT 101 on pve1 .*checks pass.*\n$/);
     const decide = await stage.run('decide', '--json');
     assert.equal(decide.code, 0, told(decide));
     assert.equal(z.looseObject({ plan: z.null() }).parse(json(decide)).plan, null);
@@ -97,7 +94,7 @@ describe("an operator's commands in sequence", () => {
     };
     assert.equal(await list(), 'false would be used');
     const dry = await stage.run('backup', 'protect', 'db', '--volid', volid, '--dry-run');
-    assert.equal(dry.stdout, `${volid} would be protected\n`);
+    assert.equal(dry.stdout, `would protect ${volid}\n`);
     assert.equal(await list(), 'false would be used');
     assert.equal((await stage.run('backup', 'protect', 'db', '--volid', volid)).code, 0);
     assert.equal(await list(), 'true would be used');
@@ -128,9 +125,10 @@ describe("an operator's commands in sequence", () => {
       dry.stdout,
       /^db: failover: would stop and back up CT 103 on pve2, then restore it on pve3 as CT 1000103/,
     );
-    const id = /to execute this plan within 30 min, run `proxwarden failover db --plan ([0-9a-f]{12})`$/m.exec(
-      dry.stdout,
-    )?.[1];
+    const id =
+      /to execute this plan within 30 min, run `proxwarden failover db --plan ([0-9a-f]{12})`$/m.exec(
+        dry.stdout,
+      )?.[1];
     assert.ok(id !== undefined, told(dry));
     const again = json(await stage.run('failover', 'db', '--planned', '--to', 'pve3', '--dry-run', '--json'));
     assert.equal(
@@ -138,11 +136,7 @@ describe("an operator's commands in sequence", () => {
       id,
       'the same plan must have the same id',
     );
-    assertRefused(
-      await stage.run('failover', 'dns', '--plan', id),
-      2,
-      /plan [0-9a-f]+ does not include dns/,
-    );
+    assertRefused(await stage.run('failover', 'dns', '--plan', id), 2, /plan [0-9a-f]+ does not include dns/);
     const moved = await stage.run('failover', 'db', '--plan', id, '--json');
     assert.equal(moved.code, 0, told(moved));
     assert.equal(z.looseObject({ status: z.string() }).parse(json(moved)).status, 'done');
@@ -150,7 +144,11 @@ describe("an operator's commands in sequence", () => {
     const old = stage.lab.status().containers.find((c) => c.vmid === 103);
     assert.deepEqual([old?.state, old?.onboot], ['stopped', false]);
     // The observation from before the move would show the retired copy as the one that has to run.
-    assertRefused(await stage.run('decide', '--explain'), 5, /outdated because operation op-\S+ of db has ended since/);
+    assertRefused(
+      await stage.run('decide', '--explain'),
+      5,
+      /outdated because operation op-\S+ of db has ended since/,
+    );
     assertRefused(
       await stage.run('failover', 'db', '--plan', id),
       4,
@@ -166,10 +164,13 @@ describe("an operator's commands in sequence", () => {
     assert.equal(check.code, 3, told(check));
     const decide = await stage.run('decide', '--explain');
     assert.equal(decide.code, 3, told(decide));
-    assert.match(decide.stdout, /pass {2}quorum {3}quorate/);
-    const id = /\nplan (\w+), holds for 30 min/.exec(decide.stdout)?.[1] ?? '';
+    assert.match(decide.stdout, /pass {2}quorum {3}the cluster has quorum/);
+    const id =
+      /\nto execute this plan within 30 min, run `proxwarden failover dns web --plan (\w+)`/.exec(
+        decide.stdout,
+      )?.[1] ?? '';
     const again = await stage.run('decide');
-    assert.match(again.stdout, new RegExp(`\\nplan ${id},`), 'a second dispatch finds the same plan');
+    assert.match(again.stdout, new RegExp(` --plan ${id}\``), 'a second dispatch finds the same plan');
     const done = await stage.run('failover', 'dns', '--plan', id);
     assert.equal(done.code, 0, told(done));
     assert.match(done.stdout, /^dns is running on pve2 as CT 1000101\n$/);
@@ -209,8 +210,8 @@ describe("an operator's commands in sequence", () => {
     assert.equal(dry.code, 3, told(dry));
     const run = await stage.run('check-and-failover');
     assert.equal(run.code, 0, told(run));
-    assert.match(run.stderr, /dns: the old copy CT 101 on pve1 is back/);
-    assert.match(run.stderr, /web: the old copy CT 102 on pve1 is back/);
+    assert.match(run.stderr, /dns: CT 101 on pve1 is an old copy/);
+    assert.match(run.stderr, /web: CT 102 on pve1 is an old copy/);
     const next = await stage.run('check-and-failover');
     assert.equal(next.code, 0, told(next));
     // The guest that moved last counts as up after its second healthy run.
@@ -226,7 +227,7 @@ describe("an operator's commands in sequence", () => {
   test('status reports the failover from the state alone, and the hook has run', async () => {
     const status = await stage.run('status');
     assert.equal(status.code, 0, told(status));
-    assert.match(status.stdout, /^dns +protect +healthy +0 +CT 1000101 on pve2 .*failed over \S+ s ago; /m);
+    assert.match(status.stdout, /^dns +protect +healthy +0 +CT 1000101 on pve2 .*moved \S+ s ago; /m);
     assert.match(status.stdout, /^last run: (?:just now|\d)/m);
     assert.match(status.stdout, /^op-\S+ {2}failover web: done$/m);
     assert.match(readFileSync(join(stage.dir, '.lab', 'hooks.log'), 'utf8'), /dns/);
@@ -251,7 +252,7 @@ describe("an operator's commands in sequence", () => {
     assert.equal(run.stdout, '4 of 4 guests healthy\n');
     assert.match(run.stderr, /web: restart: restart CT 1000102 on pve3 because its service does not respond/);
     const status = await stage.run('status', 'web');
-    assert.match(status.stdout, /failed over .*; passes its checks/);
+    assert.match(status.stdout, /moved .*; passes its checks/);
   });
 
   test('ack, fence status and validate print JSON', async () => {

@@ -58,7 +58,7 @@ test('a content type from a server is quoted on one line', async (t) => {
     await server.close();
   });
   await assert.rejects(api.version(), (error) =>
-    assertClear(error).message.includes('it is of type text/ plain'),
+    assertClear(error).message.includes('is of type text/ plain'),
   );
 });
 
@@ -134,7 +134,7 @@ test("a plug's response and a hook's output are sanitized", async (t) => {
   const hook = { path: '/hooks/a', args: [], timeoutMs: 1 };
   await assert.rejects(
     runHooks(bench.operation(), 'before', [hook]),
-    /^FailedError: hook \/hooks\/a ended with 1: no t now$/,
+    /^FailedError: hook \/hooks\/a exited with code 1: no t now$/,
   );
 });
 

@@ -40,7 +40,8 @@ test('a response with path traversal in a name or with an invalid UPID is refuse
 });
 
 test('a path segment cannot escape its path, and no request is sent', () => {
-  for (const part of ['..', '.', '']) assert.throws(() => path('nodes', part, 'lxc'), /the request was not sent/);
+  for (const part of ['..', '.', ''])
+    assert.throws(() => path('nodes', part, 'lxc'), /the request was not sent/);
   assert.equal(path('nodes', 'a/../b'), '/nodes/a%2F..%2Fb');
 });
 

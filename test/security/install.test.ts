@@ -169,7 +169,10 @@ test('spaces, % and $ in paths reach the command unchanged, and unsupported char
     / 'check-and-failover' '--for' '55s' '--every' '10s' '--inventory' /,
   );
   for (const inventory of ['/a\nb', '/a"b', "/a'b", '/a\\b'])
-    assert.throws(() => serviceFiles('cron', { ...JOB, inventory }), /contains characters that cannot be passed/);
+    assert.throws(
+      () => serviceFiles('cron', { ...JOB, inventory }),
+      /contains characters that cannot be passed/,
+    );
   const token = '/tmp/home.token';
   assert.equal(pathHiddenByPrivateTmp('systemd', { ...JOB, reads: [token] }), token);
   assert.equal(pathHiddenByPrivateTmp('cron', { ...JOB, reads: [token] }), null);

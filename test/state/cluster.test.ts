@@ -169,7 +169,7 @@ describe('a state directory on pmxcfs', () => {
         assert.throws(() => cluster.state(), {
           name: 'InputError',
           exitCode: 2,
-          message: /only root may write/,
+          message: /only root can write/,
         });
       } finally {
         Object.assign(process, { getuid });
@@ -222,7 +222,10 @@ describe('a state directory on pmxcfs', () => {
       const store = cluster.operations('pve1');
       assert.throws(
         () => store.as((s) => s.create({ ...draftOperation(ID, 'dns'), reason: 'x'.repeat(1_100_000) })),
-        { name: 'StateError', message: /limited to 1 MiB \(nothing was changed\); .*several state directories/ },
+        {
+          name: 'StateError',
+          message: /limited to 1 MiB \(nothing was changed\); .*several state directories/,
+        },
       );
       assert.deepEqual(readdirSync(join(cluster.folder, 'pve', 'proxwarden', 'operations')), []);
     });

@@ -95,7 +95,10 @@ describe('DurableJson', () => {
     const file = (version: number) =>
       new DurableJson(path, { schema: Counter, version, what: 'file', advice: '' });
     file(1).write({ count: { now: 3 }, version: 1 });
-    assert.throws(() => file(0).write({ version: 1, count: { now: 4 } }), /written by a newer version of ProxWarden/);
+    assert.throws(
+      () => file(0).write({ version: 1, count: { now: 4 } }),
+      /written by a newer version of ProxWarden/,
+    );
   });
 
   test('refuses an empty, truncated or invalid file with the position, and leaves it unchanged', () => {
@@ -109,7 +112,7 @@ describe('DurableJson', () => {
     refused('\0\0\0\0', /line 1, column 1/);
     refused('{\n  "version": 1,\n  "count": {,}\n}', /line 3, column 13: invalid JSON/);
     refused('{"version":1,"count":{"now":"3"}}', /count\.now: Invalid input: expected number/);
-    refused('[]', /the top: /);
+    refused('[]', /top level: /);
   });
 
   test('refuses a newer or older format, and never overwrites a newer one', () => {
@@ -155,7 +158,10 @@ test('a node that loses quorum during a write reports that, and leaves its work 
     const error = Object.assign(new Error(code), { code });
     const said = fileFailure('/etc/pve/proxwarden/state.json', 'write /etc/pve/proxwarden/state.json', error);
     assert.ok(said instanceof StandbyError, code);
-    assert.match(said.message, /lost its connection to the cluster during the write, so the change may or may not have/);
+    assert.match(
+      said.message,
+      /lost its connection to the cluster during the write, so the change may or may not have/,
+    );
     assert.match(
       fileFailure('/var/lib/proxwarden/state.json', 'write /var/lib/proxwarden/state.json', error).message,
       /nothing was changed/,

@@ -89,7 +89,7 @@ describe('the lock', () => {
     const refusal = {
       name: 'LockedError',
       exitCode: 75,
-      message: new RegExp(`process ${holder.process.pid} on .*alive`),
+      message: new RegExp(`process ${holder.process.pid} on .*still running`),
     };
     await assert.rejects(
       withLock(dir, { ...system, timeoutMs: 60 }, () => 'mine'),
@@ -112,8 +112,11 @@ describe('the lock', () => {
       withLock(dir, { clock }, () => assert.fail('must not run')),
       (error) => {
         assert.ok(error instanceof LockedError);
-        assert.match(error.message, /process 77 on other-host\.example, and \S+ cannot check whether that process is still running/);
-        assert.match(error.hint ?? '', /ln -sfn released .*lock\/000000007$/);
+        assert.match(
+          error.message,
+          /process 77 on other-host\.example, and \S+ cannot check whether that process is still running/,
+        );
+        assert.match(error.hint ?? '', /ln -sfn released .*lock\/000000007`$/);
         return true;
       },
     );
@@ -124,7 +127,11 @@ describe('the lock', () => {
     lutimesSync(ticketPath(join(dir, 'lock'), 7), earlier, earlier);
     await assert.rejects(
       withLock(dir, { clock }, () => assert.fail('must not run')),
-      { name: 'StateError', exitCode: 1, message: /cannot check whether that process is still running .* for more than 15 minutes/ },
+      {
+        name: 'StateError',
+        exitCode: 1,
+        message: /cannot check whether that process is still running .* for more than 15 minutes/,
+      },
     );
   });
 

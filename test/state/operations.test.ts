@@ -109,7 +109,10 @@ describe('create', () => {
       exitCode: 4,
       message: /operation journal .*-000001\.json is corrupt/,
     });
-    assert.throws(() => store.load(ID), { name: 'StateError', message: /is corrupt \(unexpected end of file\)/ });
+    assert.throws(() => store.load(ID), {
+      name: 'StateError',
+      message: /is corrupt \(unexpected end of file\)/,
+    });
     store.create(draftOperation(ID2, 'web'));
     for (const text of ['', good.slice(0, 20), '{}', '[]']) {
       writeFileSync(path, text);
@@ -263,7 +266,7 @@ describe('leases', () => {
     const op = a.create(draftOperation(ID, 'dns'));
     rmSync(join(dir, 'operations', `${ID}.json`));
     for (const call of [() => a.save(op), () => a.assertLease(op)])
-      assert.throws(call, { name: 'StateError', message: /the journal of operation .* is gone/ });
+      assert.throws(call, { name: 'StateError', message: /the journal of operation .* has disappeared/ });
     assert.equal(a.claim(op), false);
   });
 

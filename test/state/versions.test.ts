@@ -183,7 +183,7 @@ describe('refuses and leaves unchanged', () => {
         [Buffer.alloc(good.length), /is corrupt \(line 1, column 1: invalid JSON\)/],
         [Buffer.concat([good.subarray(0, 512), Buffer.alloc(good.length - 512)]), /is corrupt/],
         [`${text}${text}`, /is corrupt \(line/],
-        ['[]', /is corrupt \(the top: /],
+        ['[]', /is corrupt \(top level: /],
         [
           text.replace(/"version": ?\d/, '"version": 9'),
           /newer version of ProxWarden \(format 9, supported: \d\)/,

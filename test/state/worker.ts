@@ -94,7 +94,10 @@ function stayWhile(go: string): void {
 
 /** Whether the lock was busy for ten seconds. Then the process tries again, as the next run does. */
 function isFull(error: unknown): boolean {
-  return error instanceof LockedError && /^(?:the state directory is locked|too many runs are competing)/.test(error.message);
+  return (
+    error instanceof LockedError &&
+    /^(?:the state directory is locked|too many runs are competing)/.test(error.message)
+  );
 }
 
 /** Tries to get something that only one process may get, prints whether it succeeded, and holds it until all have tried. */
