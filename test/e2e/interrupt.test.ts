@@ -87,7 +87,7 @@ describe('an interrupted process', { concurrency: 3 }, () => {
     await stage.nodeDies('pve1');
     const first = await stopAt(
       (meanwhile) => proxwarden(['check-and-failover', ...places(stage)], { meanwhile }),
-      /dns: fence (?:home\/)?pve1: /,
+      /dns: fence home\/pve1: /,
       'SIGINT',
     );
     assert.equal(first.code, 1, first.stderr);
