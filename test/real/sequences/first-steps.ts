@@ -21,8 +21,8 @@ export const firstSteps = new Sequence('first-steps', { access: ['token'] }, asy
         [/Address of one node/, site.nodes[0]?.address ?? ''],
         [/Does the fingerprint match/, 'yes'],
         [/Password of root/, password],
-        [/backups.*\(.*,/, site.storage.backup],
-        [/disks.*\(.*,/, site.storage.local],
+        [/Backup storage/, site.storage.backup],
+        [/Restore storage/, site.storage.local],
         [/Apply these changes|Create the|Fix this now|Run the test restore/, 'yes'],
       ],
     });
