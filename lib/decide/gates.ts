@@ -31,6 +31,7 @@ export function automaticGates(input: GuestCase): Gate[] {
   const { guest, record, now } = input;
   const { name } = guest;
   const unreachable = possiblyPartitionedNode(input);
+  const cluster = Object.keys(input.inventory.clusters).length > 1 ? `${input.copies.current?.cluster}/` : '';
   const gates = [
     guest.failover.auto
       ? pass('auto', 'automatic failover is on')
@@ -39,7 +40,7 @@ export function automaticGates(input: GuestCase): Gate[] {
           'automatic failover is off',
           unreachable === null
             ? `set failover.auto: true, or run \`proxwarden failover ${name}\``
-            : inspectNodeAdvice(unreachable, `run \`proxwarden failover ${name}\``),
+            : inspectNodeAdvice(unreachable, `run \`proxwarden failover --node ${cluster}${unreachable}\``),
         ),
     record.error === null
       ? pass('error', 'not in the error state')

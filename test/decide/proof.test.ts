@@ -232,7 +232,7 @@ const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
   [
     'another guest on the node responds, and an operator has confirmed it off',
     3,
-    /manual fence reports power off/,
+    /does not respond, and is powered off/,
     neighbour().reads('pve1', 'off', 'manual'),
   ],
   [
@@ -365,7 +365,7 @@ const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
   [
     'two fences contradict each other, but an operator has confirmed the node off',
     3,
-    /manual fence reports power off/,
+    /does not respond, and is powered off/,
     fenced().reads('pve1', 'on', 'redfish').reads('pve1', 'off', 'manual'),
   ],
   [
@@ -385,7 +385,7 @@ const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
   [
     'an operator’s confirmation is an hour old',
     3,
-    /manual fence reports power off/,
+    /does not respond, and is powered off/,
     dead().reads('pve1', 'off', 'manual', NOW - HOUR),
   ],
   [

@@ -11,7 +11,7 @@ test('a step is displayed with its subject and its attempt', () => {
       stepLabel,
     ),
     [
-      'verify original is off',
+      'verify source is off',
       'restore',
       'restore (attempt 2)',
       'discard copy (attempt 1)',
@@ -37,5 +37,5 @@ test('logs display the label of a step', () => {
     { ...EVENTS['step-failed'], step: 'retire' },
     { ...EVENTS['operation-resumed'], after: 'retire' },
   ])
-    assert.match(formatEvent(event) ?? '', /block autostart/);
+    assert.match(formatEvent(event) ?? '', /disable autostart/);
 });

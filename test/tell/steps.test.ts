@@ -269,5 +269,5 @@ test('the finished list has labels, and omits steps that were skipped or not nee
     { ...EVENTS['step-done'], step: 'lift protection', skipped: true },
     { ...EVENTS['operation-ended'], status: 'done' },
   ]);
-  assert.deepEqual(lastFrame(screen), ['✔ dns: op-1', '  ✔ block autostart: restored']);
+  assert.deepEqual(lastFrame(screen), ['✔ dns: op-1', '  ✔ disable autostart: restored']);
 });

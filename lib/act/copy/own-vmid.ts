@@ -64,7 +64,7 @@ export async function decideOwnVmid(
       }
     : refuse(
         `${copyName(over, cluster)} is kept (${why})`,
-        `run \`proxwarden cleanup ${name}\` to delete the older copy (possible seven days after the failover)`,
+        `run \`proxwarden cleanup ${name}\` to delete the older copy (possible seven days after the last move)`,
       );
 }
 

@@ -122,7 +122,7 @@ export async function powerOnManually(context: ActContext, request: PowerRequest
     });
     if (read.power === 'on') {
       await recordPowerChange(context, request.place, 'on');
-      return `${node} is powered on (${driver.name} reports ${read.detail})${request.force === true ? '' : '; it will start its guests, and the next run stops any that have been failed over'}`;
+      return `${node} is powered on (${driver.name} reports ${read.detail})${request.force === true ? '' : '; the next run verifies that no old copy is running on it'}`;
     }
     failures.push(
       `${driver.name}: ${trouble ?? 'power-on requested'}, and the power status is ${read.power} (${read.detail})`,
