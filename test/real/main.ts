@@ -89,6 +89,10 @@ async function main(argv: readonly string[]): Promise<number> {
     });
     counts[hasPassed ? 'passed' : 'failed'] += 1;
     if (keep && !hasPassed) break;
+    if (variant.sequence.options.removesNode === true) {
+      console.log('\nA node was removed. Rebuild the cluster before you run other sequences.');
+      break;
+    }
     await clean();
   }
   const date = new Date().toISOString().slice(0, 10);

@@ -44,6 +44,8 @@ interface Options {
   readonly access?: readonly Access[];
   /** On real nodes, runs only if a word selects it: it is slow, or leaves a cluster that must be rebuilt. */
   readonly onlyByName?: boolean;
+  /** The cluster cannot be reset afterwards, so the run ends. */
+  readonly removesNode?: true;
 }
 
 export class Sequence {

@@ -22,7 +22,7 @@ export const firstSteps = new Sequence('first-steps', { access: ['token'] }, asy
         [/Does the fingerprint match/, 'yes'],
         [/Password of root/, password],
         [/Backup storage/, site.storage.backup],
-        [/Restore storage/, site.storage.local],
+        [/Storage for restored disks/, site.storage.local],
         [/Apply these changes|Create the|Fix this now|Run the test restore/, 'yes'],
       ],
     });

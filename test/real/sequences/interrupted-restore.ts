@@ -146,7 +146,7 @@ export const interruptedReboot = new Sequence(
 
 export const interruptedDelnode = new Sequence(
   'interrupted-delnode',
-  { topologies: ['three'], access: ['token'], onlyByName: true },
+  { topologies: ['three'], access: ['token'], onlyByName: true, removesNode: true },
   async (t) => {
     const { cluster, proxwarden, step } = t;
     const [home, other, target = ''] = t.nodes;
