@@ -5,7 +5,6 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import type { FailureScenario } from '../../lib/features/doctor/decide/predictions/consequences.ts';
 import { predictionRows } from '../../lib/features/doctor/tell/consequences.ts';
 import { healthyInventory, healthyWorld, visit, type Patient } from './clinic.ts';
 import { tried, unplugged, yaml } from './plants.ts';
@@ -84,32 +83,23 @@ function nodes(patient: Patient, which: readonly number[]): void {
 
 async function row(name: string, plant: (patient: Patient) => void): Promise<string> {
   const { diagnosis, facts } = await visit(plant);
-  const cell = (event: FailureScenario): string => {
-    const ours = diagnosis.consequences.filter((consequence) => consequence.container === 'ct1');
-    const [outcome] = predictionRows(
-      // The prediction for a disconnected node depends on the one for its failure.
-      ours.filter(
-        (consequence) =>
-          consequence.event === event || (event === 'node-cut-off' && consequence.event === 'node-dies'),
-      ),
-      facts.at,
-    ).filter((predictionRow) => event !== 'node-cut-off' || predictionRow.event.endsWith('is cut off'));
-    assert.ok(outcome !== undefined, `${name}: ${event}`);
-    const typed = outcome.commands.map((command) => `\`${command}\``).join(', then ');
-    const remedy = outcome.remedy === null ? '' : ` → ${outcome.remedy}`;
-    return `${outcome.text}${typed === '' ? '' : `: ${typed}`}${remedy}`.replaceAll('|', '\\|');
-  };
-  return `| ${name} | ${cell('node-dies')} | ${cell('service-dies')} | ${cell('node-cut-off')} |`;
+  const ours = diagnosis.consequences.filter(({ container }) => container === 'ct1');
+  const service = ours.find(({ event }) => event === 'service-dies');
+  assert.equal(service?.outcome, 'automatic', `${name}: the page says that this holds in every setup`);
+  const [outcome] = predictionRows(
+    ours.filter(({ event }) => event === 'node-dies'),
+    facts.at,
+  );
+  assert.ok(outcome !== undefined, name);
+  const commands = outcome.commands.map((command) => `\`${command}\``).join(', then ');
+  const remedy = outcome.remedy === null ? '' : ` → ${outcome.remedy}`;
+  return `| ${name} | ${outcome.text}${commands === '' ? '' : `: ${commands}`}${remedy} |`;
 }
 
 test('the requirements page shows the predictions of doctor for common setups', async () => {
   const rows: string[] = [];
   for (const [name, plant] of SETUPS) rows.push(await row(name, plant));
-  const table = [
-    '| setup | the node fails | the service fails | the node is disconnected from the cluster |',
-    '| --- | --- | --- | --- |',
-    ...rows,
-  ].join('\n');
+  const table = ['| setup | if pve1 fails |', '| --- | --- |', ...rows].join('\n');
   const readme = readFileSync(FILE, 'utf8');
   const [before = '', rest = ''] = readme.split(BEGIN);
   const after = rest.slice(rest.indexOf(END));
