@@ -1,4 +1,4 @@
-/** Checks the threat model: every threat has its answer, and an existing test. */
+/** Checks the threat model: every threat has a defense and an existing test. */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,11 +17,10 @@ test('every row of docs/security.md names a test that exists', () => {
     const cells = row.split('|').map((cell) => cell.trim());
     const title = /^`([^`]+)`$/.exec(cells[4] ?? '')?.[1];
     assert.ok(title !== undefined && cells.slice(1, 4).every((cell) => cell !== ''), row);
-    // Titles of tables of cases are `${name}: refused, and soon`.
-    const [name = '', ...rest] = title.split(/: (?=refused)| (?=is refused$)/);
-    const there = (...parts: string[]): boolean => parts.every((part) => sources.includes(part));
+    // A table of cases has a fixed part and the name of the case.
+    const parts = title.split(/(?<=^refuses pathological YAML): | (?=is refused$)/);
     assert.ok(
-      there(`'${title}'`) || there(`'${name}'`, rest.join('') || title),
+      sources.includes(`'${title}'`) || (parts.length > 1 && parts.every((part) => sources.includes(part))),
       `no test is called ${title}`,
     );
   }
