@@ -51,7 +51,7 @@ function restoresIn(log: string): Restore[] {
   const found: Restore[] = [];
   for (const line of log.split('\n')) {
     const at = seconds(line);
-    const [, started] = /err\s+(\S+): op#\d+ started: /.exec(line) ?? [];
+    const [, started] = /err\s+(\S+): op#\d+ started\b/.exec(line) ?? [];
     if (started !== undefined) begun.set(started, at);
     const [, node, container] = /lab\s+(\S+): CT \d+ \((\S+)\) restored from/.exec(line) ?? [];
     if (node !== undefined && container !== undefined)
@@ -91,6 +91,10 @@ test('restores 25 of 40 guests by priority and within the limits, and reports th
     const log = stage.finish();
     const restores = restoresIn(log);
     assert.equal(restores.length, 25, log.slice(-5000));
+    assert.ok(
+      restores.every(({ begun }) => Number.isFinite(begun)),
+      'the log shows the start of every operation',
+    );
     assert.equal(stage.exit, 4);
     // Priority 1 is app-39, 40 is app. The first 25 succeed, each on the node that was chosen for its copy.
     const expected = Array.from({ length: 25 }, (_, index) => `app-${39 - index}`);
@@ -101,7 +105,9 @@ test('restores 25 of 40 guests by priority and within the limits, and reports th
       const name = index === 39 ? 'app' : `app-${39 - index}`;
       assert.match(
         log,
-        new RegExp(`${name}: blocked: target: no node can take it: home/pve2: it has .* of memory free`),
+        new RegExp(
+          `${name}: blocked: target: no target node is available \\(home/pve2: the node has .* of free memory`,
+        ),
       );
     }
     assert.equal(log.split('switched off').length - 1, 1, 'one fence for all of them');

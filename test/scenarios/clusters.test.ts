@@ -213,7 +213,7 @@ test('one run polls all clusters, each with its own credentials', async (t) => {
   const fleet = new Fleet(t);
   const ran = await fleet.run('check-and-failover');
   assert.equal(ran.code, 0, ran.said);
-  assert.match(ran.said, /5 of 5 containers healthy/);
+  assert.match(ran.said, /5 of 5 guests healthy/);
   assert.equal(fleet.labs.office.logins.length, 1);
   fleet.assertNothingCrossed();
 });
@@ -230,20 +230,20 @@ test('a guest fails over although one other cluster is unreachable and another r
   fleet.labs.attic.breakService('attic-101');
   const first = await fleet.silentMinute();
   const ran = await fleet.run('check-and-failover');
-  assert.match(ran.said, /home-101: op-\S+ done: home-101 runs on pve3/, ran.said);
+  assert.match(ran.said, /home-101: op-\S+ done: home-101 is running on pve3/, ran.said);
   assert.ok(
     fleet.labs.home.running().some((copy) => copy.hostname === 'home-101' && copy.node === 'pve3'),
     ran.said,
   );
   assert.equal(ran.code, 5, ran.said);
-  assert.equal(lines(ran, /cluster attic: .*the API refuses the token/), 1, ran.said);
+  assert.equal(lines(ran, /cluster attic: .*the API rejects the token/), 1, ran.said);
   assert.equal(
-    lines(ran, /^warning: cluster office: .*(gave no ticket|gave no complete answer|cannot reach)/),
+    lines(ran, /^warning: cluster office: .*(returned no ticket|no complete response|cannot reach)/),
     3,
     ran.said,
   );
-  assert.match(first.said, /office-101: .*no node with quorum answers in cluster office/);
-  assert.match(first.said, /attic-101: .*no node with quorum answers in cluster attic/);
+  assert.match(first.said, /office-101: .*no node with quorum responds in cluster office/);
+  assert.match(first.said, /attic-101: .*no node with quorum responds in cluster attic/);
   for (const place of PLACES) assert.deepEqual(fleet.labs[place].violations, []);
   const [wrong] = fleet.labs.attic.authorised;
   assert.equal(wrong, `PVEAPIToken=${ATTIC}`);
@@ -254,8 +254,8 @@ test('a wrong password is reported once, is tried at most once per endpoint, and
   fleet.env = { ...fleet.env, OFFICE: password('guessed') };
   const ran = await fleet.run('check-and-failover');
   assert.equal(ran.code, 5, ran.said);
-  assert.equal(lines(ran, /cluster office: .*the API refuses the password of ha@pve/), 1, ran.said);
-  assert.match(ran.said, /5 of 5 containers healthy/);
+  assert.equal(lines(ran, /cluster office: .*the API rejects the password of ha@pve/), 1, ran.said);
+  assert.match(ran.said, /5 of 5 guests healthy/);
   assert.ok(fleet.labs.office.logins.length <= 3);
   assert.ok(!ran.said.includes(fleet.env['OFFICE'] ?? ''));
   assert.equal(fleet.labs.office.authorised.size, 0);
@@ -268,7 +268,7 @@ test('unreadable credentials do not block other clusters, and end the run if no 
   assert.equal(ran.code, 5, ran.said);
   assert.equal(lines(ran, /cluster office: .*the environment variable OFFICE, .*is not set/), 1, ran.said);
   assert.equal(lines(ran, /cluster attic: .*the API token is not of the form/), 1, ran.said);
-  assert.match(ran.said, /5 of 5 containers healthy/);
+  assert.match(ran.said, /5 of 5 guests healthy/);
   assert.deepEqual([fleet.labs.office.authorised.size, fleet.labs.attic.authorised.size], [0, 0]);
   fleet.env = {};
   assert.equal((await fleet.run('check-and-failover')).code, 2);
@@ -286,7 +286,7 @@ test('limits apply to all clusters together', async (t) => {
       .map((copy) => copy.hostname);
   const first = await fleet.run('check-and-failover');
   assert.deepEqual(moved(), ['home-101'], first.said);
-  assert.match(first.said, /office-101: blocked: limits: 1 failover in this run, the limit is 1/);
+  assert.match(first.said, /office-101: blocked: limits: 1 failover in this run, and the limit is 1/);
   await fleet.minute();
   const second = await fleet.run('check-and-failover');
   assert.deepEqual(moved(), ['home-101', 'office-101'], second.said);

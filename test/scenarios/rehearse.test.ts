@@ -137,7 +137,7 @@ test('a rehearsal does not power off a node during a restore on it', async () =>
       await stage.run(stage.settled());
     }
     const log = stage.finish();
-    assert.match(log, /pve1 keeps its power: CT 5000.* is locked \(create\)/);
+    assert.match(log, /refusing to power off pve1: CT 5000.* is locked \(create\)/);
     assert.doesNotMatch(log, /power lost/);
   } finally {
     stage.close();
@@ -165,7 +165,7 @@ async function refused(
 
 test('a rehearsal without privileges for test copies shuts nothing down, and names the command that grants them', async () => {
   const log = await refused({ drills: false });
-  assert.match(log, /there is no pool for test copies.*nothing was shut down\n.*`proxwarden init --rights`/);
+  assert.match(log, /has no pool for test restores.*nothing was shut down\n.*`proxwarden init --rights`/);
   assert.doesNotMatch(log, /lab {3}.*shut down/);
 });
 
@@ -184,13 +184,13 @@ test('a rehearsal whose VM creation is killed shuts nothing down, and names the 
         },
       }),
   );
-  assert.match(log, /on pve1, `qm unlock 999990000 && qm destroy 999990000/);
+  assert.match(log, /on pve1, run `qm unlock 999990000 && qm destroy 999990000/);
   assert.doesNotMatch(log, /lab {3}.*shut down/);
 });
 
 test('a rehearsal is refused if the inventory protects no guest', async () => {
   const log = await refused({}, (yaml) => yaml.replaceAll('    vmid:', '    mode: observe\n    vmid:'));
-  assert.match(log, /the inventory protects none in home\n.*`mode: protect`/);
+  assert.match(log, /cluster home has no protected guest.*\n.*`mode: protect`/);
 });
 
 test('Ctrl-C restarts a stopped guest at once, even one that was moved before', async () => {
@@ -211,7 +211,7 @@ test('Ctrl-C restarts a stopped guest at once, even one that was moved before', 
     const log = stage.finish();
     const running = stage.lab.running().map(({ vmid, node }) => `${vmid}@${node}`);
     assert.deepEqual(running.toSorted(), ['1000101@pve2', '102@pve2', '200@pve1'], log);
-    assert.match(log, /all that ran before runs again/);
+    assert.match(log, /the guests that were shut down are running again/);
   } finally {
     stage.close();
   }

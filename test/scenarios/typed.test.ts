@@ -19,7 +19,9 @@ const ROOT = join('test', 'scenarios');
 /** The codes of InputError and BlockedError: the command refuses, whatever the world is like. */
 const REFUSED = [2, 4];
 /** These commands report their findings with their exit code, too. */
-const LOOKS = /^proxwarden (check|status|doctor|decide|validate|audit|report)/;
+const REPORTING = /^proxwarden (check|status|doctor|decide|validate|audit|report)/;
+/** The dry run that a stale plan advises exits with 4 when it reports what blocks the failover now. */
+const BLOCKED_DRY_RUN = /^proxwarden failover .*--dry-run$/;
 
 /** The service recovered while the command that gave the advice was still running. */
 const NEEDLESS = / is healthy \(/;
@@ -137,7 +139,8 @@ async function typed({ scenario, text }: Advice): Promise<string> {
       await stage.command(line.split(' ').slice(1));
       stage.answers.length = 0;
       const isRefused = stage.exit === null || REFUSED.includes(stage.exit);
-      if (isRefused && !LOOKS.test(line) && !NEEDLESS.test(stage.log.recent())) return stage.log.recent();
+      const isReport = REPORTING.test(line) || (stage.exit === 4 && BLOCKED_DRY_RUN.test(line));
+      if (isRefused && !isReport && !NEEDLESS.test(stage.log.recent())) return stage.log.recent();
       if (line.startsWith('proxwarden fence on ')) await carryOut(stage, 'wait 60s');
     }
     return '';
