@@ -61,12 +61,15 @@ export const lab = defineCommand({
       })
       .example('$0 lab up --background', 'start the lab, then run the export line that it prints')
       .example('$0 lab up --nodes 2 --qdevice', 'simulate two nodes and a QDevice')
-      .example('$0 lab kill pve1', 'cut the power of pve1; undo with revive')
+      .example('$0 lab kill pve1', 'crash pve1, while its plug stays on; undo with revive')
       .example('$0 lab reboot pve1', 'shut down its guests, then reboot pve1; shutdown leaves it off')
       .example('$0 lab cut pve2', 'disconnect pve2 from the network while it keeps running; undo with mend')
       .example('$0 lab expect-one pve2', 'run `pvecm expected 1` on pve2, so that it has quorum alone')
       .example('$0 lab hang pve2', 'make its API accept connections but never respond; undo with mend')
-      .example('$0 lab break web', 'make the service of a running guest hang; undo with mend')
+      .example('$0 lab mend pve2', 'undo cut and hang; for a node, mend-network does the same')
+      .example('$0 lab break web', 'make its services fail, even after a restart; undo with mend')
+      .example('$0 lab stop-by-hand web', 'stop a guest as in the web interface; undo with start-by-hand')
+      .example('$0 lab spoil VOLID', 'with --pbs: mark a backup as failed verification; undo with verify')
       .example('$0 lab fill nas', 'fill a storage; undo with drain')
       .example('$0 lab unmount nas@pve2', 'make the storage unreachable from pve2; undo with mount'),
   run: (args, invocation) => runLab(args, invocation, join(import.meta.dirname, '..')),

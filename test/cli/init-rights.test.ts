@@ -74,7 +74,7 @@ test('creates nothing if the operator declines, or in a dry run', async (t) => {
   );
   const dry = sit('dry', { passwordFile, dryRun: true });
   assert.match((await init(dry)).text, /token: file:.*home\.token\n/);
-  assert.match(dry.told, /ProxWarden would create only the following in home/);
+  assert.match(dry.told, /ProxWarden would create only the following in cluster home/);
   assert.deepEqual([await root.accounts.acl(), existsSync(tokenFile)], [[], false]);
 });
 

@@ -132,6 +132,10 @@ test('a result claims no more than was observed', () => {
     /^would recover in 48 s \(restore 31 s, start 3 s, first response 14 s\) from the backup of 4 h ago/,
   );
   assert.match(said({ failure: 'it stopped' }), /^did not recover from .*: it stopped$/);
+  assert.match(
+    drillResultText(TESTED, NOW, { lacksShell: true }),
+    /not checked \(no root shell is configured\)$/,
+  );
 });
 
 test('only a check that targets the guest itself can fail the test', () => {

@@ -90,6 +90,22 @@ test('fifteen guests with the same prediction share one row and one command', as
   assert.match(text, /\na service fails(?:.*\n)+? +\$ proxwarden failover NAME\n/);
 });
 
+test('counts the notes as shown, names them in their rows, sorts nodes, and keeps a long path on the screen', async () => {
+  const { diagnosis, facts } = await visit((p) => {
+    p.world = healthyWorld([1, 2, 3]);
+    p.files['home.yaml'] = healthyInventory([1, 2, 3]);
+    yaml(p, 'auto: true', 'auto: false');
+  });
+  const lines = diagnosis.lines
+    .toReversed()
+    .map((line) => (line.kind === 'runner' ? { ...line, summary: `state in /${'x'.repeat(70)}` } : line));
+  const text = doctorReport({ ...diagnosis, lines }, 80, facts.at);
+  assert.ok(text.endsWith(`(${text.match(/^note /gm)?.length} notes).`), text);
+  assert.match(text, /^ {2}note +container +ct1 +auto-off /m);
+  assert.deepEqual(text.match(/(?<= node +)pve\d(?= {2})/g), ['pve1', 'pve2', 'pve3']);
+  assert.match(text, /^ {2,9}\/x{70}/m);
+});
+
 test('the JSON report has findings and predictions', async () => {
   const { diagnosis, facts } = await example();
   const json: unknown = JSON.parse(JSON.stringify(doctorJson(diagnosis, facts.at)));

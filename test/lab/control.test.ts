@@ -170,7 +170,7 @@ test(
     const running = await start(t);
     const { lab, dir, ports } = running;
     const client = await connectLab(dir);
-    assert.equal(await client.perform('kill', 'pve1'), 'pve1 has lost power');
+    assert.equal(await client.perform('kill', 'pve1'), 'pve1 has crashed, and its plug stays on');
     await until(running, () => !apiIsUp(lab, 'pve1'));
     // The address does not respond, like an unassigned one.
     const answer = api(running, 'pve1', '/version').then(

@@ -61,9 +61,9 @@ test('proposes a status check for an http port, and a tcp check if the port does
   assert.deepEqual(checks, [
     {
       check: { http: { url: `https://${HOST}/`, status: 401, insecure: true } },
-      note: 'web, returned status 401',
+      note: 'web server, returned status 401',
     },
-    { check: { http: `http://${HOST}/` }, note: 'web' },
+    { check: { http: `http://${HOST}/` }, note: 'web server' },
     {
       check: { tcp: `${HOST}:8080` },
       review: `http://${HOST}:8080/ returned status 502; check whether the service works, then use an http check`,
@@ -71,7 +71,7 @@ test('proposes a status check for an http port, and a tcp check if the port does
     { check: { tcp: `${HOST}:3306` }, note: 'MySQL' },
   ]);
   const silent = await proposed({ open: [3000] });
-  assert.deepEqual(silent.checks, [{ check: { tcp: `${HOST}:3000` }, note: 'web' }]);
+  assert.deepEqual(silent.checks, [{ check: { tcp: `${HOST}:3000` }, note: 'web server' }]);
 });
 
 test('prefers a local name to an upstream one for a DNS check', async () => {

@@ -121,7 +121,7 @@ async function perform(options: ControlOptions, verb: LabVerb, name: string): Pr
   switch (verb) {
     case 'kill':
       lab.kill(node());
-      return `${name} has lost power`;
+      return `${name} has crashed, and its plug stays ${lab.plug(name)}`;
     case 'revive': {
       const before = nodes.find((entry) => entry.name === node());
       if (before?.power === 'on')

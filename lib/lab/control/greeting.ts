@@ -47,7 +47,7 @@ export function greeting(
       : 'to use the lab in all commands, run',
     // The lab's ssh program provides root access to the nodes.
     `  export PROXWARDEN_INVENTORY=${quoted(dir)}${isPair(shape) ? ` PATH=${quoted(join(labDirectory(dir), 'bin'))}:"$PATH"` : ''}`,
-    'then try',
+    'then try (this inventory has automatic failover on, and no grace periods)',
     ...tries.map(([command, what]) => `  ${programIn(env)} ${command.padEnd(width)}  ${what}`),
     '',
     'to practice setting up your own cluster, run',
@@ -56,6 +56,12 @@ export function greeting(
     `  ${programIn(env)} init`,
     'and enter or compare these values',
     ...forInit(dir, endpoints[0] ?? ''),
+    '  add smart plugs      no',
+    "to use the lab's plugs, copy the `fence:` entries afterwards from",
+    `  ${near(join(dir, shape.standalone ? 'NODE.yaml' : 'home.yaml'), cwd)}`,
+    'your own inventory waits 2 min after a node fails, and then only alerts unless',
+    'you enable automatic failover; to keep polling that long, run',
+    `  ${programIn(env)} check-and-failover --for 3m`,
   ].join('\n');
 }
 
@@ -89,7 +95,7 @@ function toTry(shape: Topology): (readonly [command: string, what: string])[] {
     ['doctor', 'show what would happen if a node failed'],
     ['check-and-failover', 'what the timer runs; all is healthy'],
     ...(isPair(shape) ? [['rehearse pve1', 'test its plug, so that it counts as proof'] as const] : []),
-    ['lab kill pve1', 'cut the power of the node with dns and web'],
+    ['lab kill pve1', 'crash the node with dns and web'],
     ...(standalone
       ? [['fence off pve1 --yes pve1', 'fence it; no other node can prove it off'] as const]
       : []),

@@ -1,10 +1,11 @@
 /** Describes the result of a drill in one sentence. Pure. */
 import type { DrillHistory, DrillResult } from './drill.ts';
+import type { Inventory } from '../inventory/inventory.ts';
 import { listed } from '../../util/text.ts';
 import { formatAgo, formatDuration } from '../../util/units.ts';
 
 /** The result, with the expected recovery time, its phases, and the age of the backup. */
-export function drillResultText(result: DrillResult, now: number): string {
+export function drillResultText(result: DrillResult, now: number, { lacksShell = false } = {}): string {
   const { failure, level, backupAt, without, unasked } = result;
   const ago = formatAgo(backupAt, now);
   const from = result.standby === true ? `from its standby (backup of ${ago})` : `from the backup of ${ago}`;
@@ -18,7 +19,18 @@ export function drillResultText(result: DrillResult, now: number): string {
   const each = known.map(({ what, ms }) => `${what} ${formatDuration(ms)}`).join(', ');
   return level === 'answers'
     ? `would recover in ${all} (${each}) ${from}${lacking}`
-    : `would start in ${all} (${each}) ${from}; the service was not checked${lacking}`;
+    : `would start in ${all} (${each}) ${from}; the service was not checked${lacksShell ? ' (no root shell is configured)' : ''}${lacking}`;
+}
+
+/** Whether the guest has checks for a drill to run, but the drill's cluster has no root shell to run them in. */
+export function lacksDrillShell(
+  { clusters, guests }: Inventory,
+  name: string,
+  { cluster }: DrillResult,
+): boolean {
+  return (
+    clusters[cluster]?.shell === null && guests[name]?.checks.some(({ kind }) => kind !== 'runs') === true
+  );
 }
 
 function phaseTimes({ restoreMs, startMs, answerMs }: DrillResult): { what: string; ms: number }[] {

@@ -49,7 +49,9 @@ export function doctorReport(diagnosis: Diagnosis, columns: number, now: number)
 }
 
 function summaryLine({ findings, blind }: Diagnosis): string {
-  const count = (level: FindingLevel): number => findings.filter((f) => f.level === level).length;
+  // Counts the blocks that the report shows, each of which may name several subjects.
+  const count = (level: FindingLevel): number =>
+    groupedFindings(findings.filter((f) => f.level === level)).length;
   const [fails, warns, notes] = [count('fail'), count('warn'), count('note')];
   const some = (n: number, what: string): string => `${n} ${what}${n === 1 ? '' : 's'}`;
   if (blind) return 'No cluster is reachable with quorum, so no failover can be predicted.';
@@ -93,11 +95,9 @@ export function findingBlock(group: readonly DoctorFinding[], columns: number): 
   // If several findings have the same text, it is shown once.
   for (const alike of groupBy(group, ({ text, fix }) => JSON.stringify([text, same ? '' : fix])).values()) {
     const [finding = first] = alike;
-    const who =
-      alike.length === group.length && names.length <= MAX_NAMED
-        ? 'each'
-        : listed(alike.map(({ name }) => name));
-    lines.push(...wrapText(many ? `${who}: ${finding.text}` : finding.text, columns, INDENT));
+    const isNamedAbove = !many || (alike.length === group.length && names.length <= MAX_NAMED);
+    const who = isNamedAbove ? '' : `${listed(alike.map(({ name }) => name))}: `;
+    lines.push(...wrapText(`${who}${finding.text}`, columns, INDENT));
     if (!same) lines.push(...advice(finding.fix, commandsFor(alike), columns));
   }
   if (same) lines.push(...advice(first.fix, commandsFor(group), columns));
@@ -138,7 +138,11 @@ const ORDER: readonly SubjectKind[] = [
 
 function subjectBlock(cluster: string | null, all: readonly SubjectLine[], columns: number): string {
   const lines = folded(all);
-  const sorted = lines.toSorted((a, b) => ORDER.indexOf(a.kind) - ORDER.indexOf(b.kind));
+  const sorted = lines.toSorted(
+    (a, b) =>
+      ORDER.indexOf(a.kind) - ORDER.indexOf(b.kind) ||
+      (a.kind === 'node' ? a.name.localeCompare(b.name, 'en', { numeric: true }) : 0),
+  );
   // In a narrow terminal, a long name gets its own line, so that the summaries keep their width.
   const fitting = sorted
     .map(({ name }) => name.length)
@@ -150,9 +154,10 @@ function subjectBlock(cluster: string | null, all: readonly SubjectLine[], colum
     const indent = hasOwnLine ? head.length - line.name.length + names : head.length;
     const texts = wrapText(subjectText(line), Math.max(columns - indent, 24), '');
     const [text = '', ...more] = hasOwnLine ? ['', ...texts] : texts;
-    return [`${head}${text}`, ...more.map((rest) => `${' '.repeat(indent)}${rest}`)].map((row) =>
-      row.trimEnd(),
-    );
+    // A word that is wider than its column, such as a path, moves left so that the terminal does not split it.
+    const indented = (rest: string): string =>
+      `${' '.repeat(Math.max(Math.min(indent, columns - rest.length), 2))}${rest}`;
+    return [`${head}${text}`, ...more.map(indented)].map((row) => row.trimEnd());
   });
   return [cluster ?? 'ProxWarden host', ...rows].join('\n');
 }
@@ -185,8 +190,10 @@ function subjectText({ summary, findings }: SubjectLine): string {
   return ids === '' ? summary : summary === '' ? ids : `${ids} (${summary})`;
 }
 
+/** Notes are listed only if there is nothing worse. */
 function idsOf({ findings }: Pick<SubjectLine, 'findings'>): string {
-  return [...new Set(findings.filter((f) => f.level !== 'note').map((f) => f.id))].join(', ');
+  const problems = findings.filter((f) => f.level !== 'note');
+  return [...new Set((problems.length > 0 ? problems : findings).map((f) => f.id))].join(', ');
 }
 
 /** The `--json` output. */

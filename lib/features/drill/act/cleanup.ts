@@ -2,7 +2,7 @@
  * Removes test copies: at the end of the test, or in a later run if the test was interrupted or its node unreachable.
  */
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
-import { drillResultText } from '../../../model/copies/drill-text.ts';
+import { drillResultText, lacksDrillShell } from '../../../model/copies/drill-text.ts';
 import { isDrillOf } from '../../../model/copies/drill.ts';
 import type { GuestDetail } from '../../../model/cluster/observation.ts';
 import type { StepRecord } from '../../../model/operation.ts';
@@ -58,7 +58,9 @@ export function endDrill(context: OperationContext, otherwise: string): void {
   endManualOperation(
     context,
     drill.failure === null ? 'done' : 'failed',
-    drillResultText(drill, clock.now()),
+    drillResultText(drill, clock.now(), {
+      lacksShell: lacksDrillShell(context.inventory, context.op.container, drill),
+    }),
   );
 }
 

@@ -7,7 +7,7 @@ import { printOut, printOutcome, printWarnings } from '../../../cli/terminal/pri
 import { requireGuest, openSession, type Session } from '../../../cli/session.ts';
 import { parseDurationFlag, parseEndTime } from '../../../cli/arguments/end-time.ts';
 import { leastRecentlyTestedFirst } from '../decide/due.ts';
-import { drillResultText } from '../../../model/copies/drill-text.ts';
+import { drillResultText, lacksDrillShell } from '../../../model/copies/drill-text.ts';
 import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
@@ -47,13 +47,20 @@ export async function runDrill(args: DrillArgs, invocation: Invocation): Promise
     const said = tested.map(({ container, result }) => ({
       container,
       ...result,
-      text: drillResultText(result, runtime.clock.now()),
+      text: drillResultText(result, runtime.clock.now(), {
+        lacksShell: lacksDrillShell(session.inventory, container, result),
+      }),
     }));
     if (args.json) io.out(toJson(said));
+    else {
+      for (const { container, text } of said) printOutcome(io, `${container}: ${text}`);
+      // A terminal has shown each result, but the first ones may have scrolled away.
+      const failed = said.filter(({ failure }) => failure !== null).map(({ container }) => container);
+      const which = failed.length === 0 ? '' : `; ${failed.join(', ')} failed`;
+      if (io.tty && said.length > 1)
+        printOut(io, `${said.length - failed.length} of ${said.length} test restores passed${which}`);
+    }
     // With several problems, a thrown error would leave only the last one on the screen.
-    else
-      for (const { container, text } of said)
-        (said.length > 1 ? printOut : printOutcome)(io, `${container}: ${text}`);
     printWarnings(io, [
       ...problems.map(({ error: { message, hint } }) =>
         hint === undefined ? message : `${message} → ${hint}`,

@@ -7,7 +7,10 @@ import { BlockedError, FailedError, messageOf, ProxwardenError } from '../../../
 import { fenceName } from '../../../model/inventory/fence.ts';
 import { storedKind } from '../../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import { labelWithName } from '../../../model/rehearsal.ts';
+import { listed } from '../../../util/text.ts';
 import { formatDuration } from '../../../util/units.ts';
+import { waitingFor } from '../../../util/waits.ts';
 import { createBackup } from '../../../act/backup/vzdump.ts';
 import { restoreTestCopy } from '../../drill/act/test-copy.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
@@ -122,16 +125,19 @@ async function runRehearsalSteps(
   await steps.beginRehearsalMaintenance(own, callbacks.operator);
   await shutDownGuests(own, guestsOn(plan.guests, [node]));
   await step('last look', (c) => steps.assertReadyForPowerCut(c, copy.vmid));
-  await step('cut the power', (c) => steps.cutPower(c, plan));
+  // These waits are named, or the terminal would show the requests to the node that is off.
+  await step('cut the power', (c) => waitingFor(`${node} to power off`, steps.cutPower(c, plan)));
 
   await syncVerifiedFences(alone, context);
   let to = '';
   await step('come back', async () => {
-    to = await pollUntilFailedOver(alone, guest);
+    to = await waitingFor('the test guest to fail over', pollUntilFailedOver(alone, guest));
     return `the test guest is running on ${to}, ${formatDuration(sinceCut())} after power-off`;
   });
   const backMs = sinceCut();
-  await step('power again', (c) => steps.waitForNodeRecovery(c, plan, callbacks.operator));
+  await step('power again', (c) =>
+    waitingFor(`${node} to come back online`, steps.waitForNodeRecovery(c, plan, callbacks.operator)),
+  );
   const nodeMs = sinceCut();
   await step('stay down', async (c) => {
     await pollRehearsalGuest(alone);
@@ -147,7 +153,11 @@ async function runRehearsalSteps(
       : `the original on ${node} is stopped and has onboot=0`;
   });
   const { problems } = await tearDownRehearsal(own);
-  const text = `the test guest was running on ${to} ${formatDuration(backMs)} after power-off, and ${node} was back online after ${formatDuration(nodeMs)}; the ${fenceName(plan.fence)} fence device of ${node} works`;
+  // The node starts most guests itself when it boots, so no step reports them.
+  const back = problems.length === 0 ? guestsOn(plan.guests, [node]).map(labelWithName) : [];
+  const again =
+    back.length === 0 ? '' : `; ${listed(back)} ${back.length === 1 ? 'is' : 'are'} running again`;
+  const text = `the test guest was running on ${to} ${formatDuration(backMs)} after power-off, and ${node} was back online after ${formatDuration(nodeMs)}${again}; the ${fenceName(plan.fence)} fence device of ${node} works`;
   endManualOperation(own, 'done', [text, ...problems].join('; '));
   return { operation: op.id, cluster, node, to, backMs, nodeMs, text, problems };
 }

@@ -119,7 +119,7 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
     result,
     run: (words) => main([...words, ...folders], commands, invocation),
     notInstallable: practises
-      ? 'This looks like a lab. If it is a real cluster, run'
+      ? 'This looks like a lab, so poll them with `proxwarden check-and-failover`. If it is a real cluster, run'
       : process.geteuid?.() === 0
         ? null
         : 'As root, run',

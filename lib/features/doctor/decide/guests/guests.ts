@@ -140,7 +140,7 @@ function checkCondition(
         'auto-off',
         about,
         'automatic failover is off (failover.auto: false), so ProxWarden only alerts',
-        'fix any failures and warnings, then set failover.auto: true',
+        'fix any failures and warnings, then run `proxwarden drill --all` and `proxwarden init --auto`, or set failover.auto: true',
       ),
     );
   const ha = activeHaEntry(cluster, at);

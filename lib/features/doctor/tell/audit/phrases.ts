@@ -118,6 +118,13 @@ export function rowsOf({ containers }: NodeAudit, audit: readonly NodeAudit[]): 
     ]);
 }
 
+/** What the columns consist of; null: no table is shown. */
+export function columnsText(audit: readonly NodeAudit[]): string | null {
+  return audit.some((nodeAudit) => rowsOf(nodeAudit, audit).length > 0)
+    ? 'Downtime is detection (polls and nodeGrace) or your response, plus queuing, restore and start. Max loss is the longest gap between scheduled backups, or the age of the backup if that is greater.'
+    : null;
+}
+
 /** The text about unprotected guests on the node; null: there are none. */
 export function othersText({ others }: NodeAudit): string | null {
   if (others === 0) return null;

@@ -6,6 +6,7 @@ import { code, list, escapeMarkdown, table as markdownTable } from '../../../../
 import type { Advice, NodeAudit } from './model.ts';
 import {
   AUDIT_COLUMNS,
+  columnsText,
   emptyText,
   outcomeSummary,
   nodeName,
@@ -55,7 +56,13 @@ export function auditText(
       ...(others === null ? [] : wrapHanging(others, columns, INDENT)),
     ].join('\n');
   });
-  const end = [emptyText(audit) ?? [], offTexts(audit), auditSummary(audit), timesText(audit) ?? []].flat();
+  const end = [
+    emptyText(audit) ?? [],
+    offTexts(audit),
+    auditSummary(audit),
+    columnsText(audit) ?? [],
+    timesText(audit) ?? [],
+  ].flat();
   const advice = titled(steps, risks).flatMap(([title, all]) =>
     all.map(({ text, fix, commands }) =>
       [

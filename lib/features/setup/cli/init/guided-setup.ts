@@ -51,6 +51,7 @@ export async function runGuidedSetup(setup: GuidedSetup): Promise<string[]> {
   const auto = await askForAuto(setup);
   return [
     ...readinessLines(auto ? await diagnoseSetup(context, undefined) : diagnosed, result.draft.standalone),
+    ...untestedLines(diagnosed),
     ...(diagnosed.inventory.notify.to.length > 0
       ? []
       : ['No notification target is set. `proxwarden doctor` shows how to add one.']),
@@ -177,6 +178,16 @@ async function askForAuto({ context, result }: GuidedSetup): Promise<boolean> {
   const wanted = context.flags.auto || (await askOrDefault(context, 'Enable automatic failover?', false));
   if (wanted) editInventoryFile(result.file, (text) => text.replace(/\bauto: false\b.*/, 'auto: true'));
   return wanted;
+}
+
+/** `init` tests one guest at most, and "ready" must not be read as "tested". */
+function untestedLines(diagnosed: SetupDiagnosis): string[] {
+  const untested = testableGuests(diagnosed).filter(
+    (name) => diagnosed.facts.drilled?.[name]?.passed == null,
+  );
+  return untested.length === 0
+    ? []
+    : [`No test restore has passed yet for ${listed(untested)}. Run \`proxwarden drill --all\`.`];
 }
 
 function readinessLines({ diagnosis, facts, inventory }: SetupDiagnosis, standalone: boolean): string[] {

@@ -137,7 +137,9 @@ async function confirmPlan(
   { asker, flags, log }: InitContext,
 ): Promise<void> {
   if (isEmptyPrivilegePlan(plan)) return;
-  log(`ProxWarden ${flags.dryRun ? 'would' : 'will'} create only the following in ${plainText(cluster)}:`);
+  log(
+    `ProxWarden ${flags.dryRun ? 'would' : 'will'} create only the following in cluster ${plainText(cluster)}:`,
+  );
   for (const line of privilegePlanText(plan)) log(line);
   if (flags.dryRun || flags.yes) return;
   if (asker !== null) {
