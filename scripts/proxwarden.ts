@@ -81,7 +81,7 @@ void main(process.argv.slice(2), COMMANDS, {
 /** A callback instead of top-level `await`, since the bundle is CommonJS (build.mjs). */
 function end(code: ExitCode): void {
   process.exitCode = code;
-  // A pending DNS lookup or connection can't be canceled, and would keep the process alive for seconds.
+  // A pending DNS lookup or connection can't be cancelled, and would keep the process alive for seconds.
   process.stdout.write('', (outError) =>
     process.stderr.write('', (errError) => {
       noteFailure(outError);

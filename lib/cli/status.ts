@@ -1,5 +1,5 @@
 /** Builds `status` from the stored state, once or repeatedly. It makes no API calls and runs no checks. */
-import { operationLabel } from '../model/step-names.ts';
+import { operationLabel, statusLabel } from '../model/step-names.ts';
 import { busyGuests } from '../act/operation/running.ts';
 import { assess } from '../decide/decide.ts';
 import { displacedGuests } from '../decide/copies/home.ts';
@@ -25,6 +25,8 @@ import { requiredActions } from '../tell/views/action-required.ts';
 import type { Invocation } from './command.ts';
 import { stateDir, type CommonArgs } from './directories.ts';
 import { selectGuests, openEffectiveInventory } from './session.ts';
+import { INTERNAL } from '../model/internal.ts';
+import { graceLines } from '../tell/views/grace-periods.ts';
 
 /** How many ended operations are listed, newest last. */
 const RECENT_OPERATIONS = 5;
@@ -116,13 +118,15 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
       .map((overview) => ({ ...overview, text: standbyText(overview, now) })),
     operations: [...ended.slice(-RECENT_OPERATIONS), ...cut].map((op) => {
       const { id, kind, container, status, createdAt, endedAt, reason } = op;
-      return { id, kind, label: operationLabel(op), container, status, createdAt, endedAt, reason };
+      const shown = { [INTERNAL]: { statusLabel: statusLabel(op) } };
+      return { id, kind, label: operationLabel(op), container, status, createdAt, endedAt, reason, ...shown };
     }),
     paused: state.paused,
     maintenance: maintenanceRows(state, observation),
     limits: { ...inventory.limits, withinHour: failoversWithinHour(state, now) },
     fenceConfirmed: state.fenceConfirmed,
     problems,
+    [INTERNAL]: { graceLines: graceLines({ inventory, state, nodes, busy, now }) },
   };
 }
 

@@ -4,6 +4,7 @@
  */
 import type { Decision, Verdict } from './decision.ts';
 import type { Operation } from './operation.ts';
+import type { INTERNAL } from './internal.ts';
 
 export type Event =
   | {
@@ -15,6 +16,8 @@ export type Event =
       readonly title?: string;
       /** With a title: the message is an alert that requires action. */
       readonly urgent?: true;
+      /** The note is obsolete once the guest's operation has started. */
+      readonly [INTERNAL]?: { readonly untilStarted: boolean };
     }
   | {
       readonly kind: 'counted';
@@ -113,6 +116,7 @@ export type Event =
       readonly container: string;
       readonly status: Operation['status'];
       readonly text: string;
+      readonly [INTERNAL]?: { readonly statusLabel: string };
       /** The next step for the operator. */
       readonly next?: string | undefined;
       /** As for the start of the operation. */

@@ -76,3 +76,10 @@ export function operationLabel({ kind, reason, data }: Operation): string {
   if (kind === 'drill') return 'test restore';
   return data.failback === true || reason.startsWith(LEGACY_FAILBACK) ? 'failback' : kind;
 }
+
+/** How an operation's status is displayed. A start or restart whose checks still fail is stored as cancelled. */
+export function statusLabel(op: Pick<Operation, 'kind' | 'status' | 'steps'>): string {
+  const isInPlace = op.kind === 'start' || op.kind === 'restart';
+  const stillFails = op.steps.some(({ name, status }) => name === 'verify' && status === 'failed');
+  return op.status === 'cancelled' && isInPlace && stillFails ? 'did not help' : op.status;
+}

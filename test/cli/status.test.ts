@@ -34,7 +34,7 @@ test('before the first run, status reports that and names the command to run', a
   const args = ['--state', tempFolder(t), '--inventory', resolve('inventory/example')];
   const { code, stdout } = await inProcess(['status', ...args]);
   assert.equal(code, 0);
-  assert.match(stdout, /^last run: never \(run `proxwarden check` to poll now/m);
+  assert.match(stdout, /^last run: never \(run `proxwarden check-and-failover` for a single run/m);
   assert.doesNotMatch(stdout, /cannot be read/);
 });
 

@@ -15,6 +15,7 @@ import type { Proof, ProofLevel } from '../../lib/model/decision.ts';
 import { HOUR, NOW, probeOf } from './parts.ts';
 import { world, World, type World as Worldly } from './world.ts';
 import type { WitnessReport } from '../../lib/model/cluster/pair.ts';
+import { fail, waitGate } from '../../lib/decide/gate.ts';
 
 function proof(w: Worldly, probes?: readonly ProbeResult[]): Proof {
   return proofOf({
@@ -463,7 +464,7 @@ test('stopped is enough where a fence is required, because only an online node c
   assert.ok(ofTheDead.every((w) => proof(w).level !== 2));
 });
 
-test('--explain shows each copy’s proof, and how to raise even a sufficient one', () => {
+test('--explain shows each copy’s proof, and how to raise it only if it blocks the decision', () => {
   const w = dead()
     .copy()
     .entry('dns', { failover: { proof: 'offline-accepted' } })
@@ -477,11 +478,14 @@ test('--explain shows each copy’s proof, and how to raise even a sufficient on
       ['CT 101 on pve1', 1, true, false],
     ],
   );
-  const lines = explainCopies(copies);
+  const lines = explainCopies(copies, w.decides());
   assert.match(lines[1] ?? '', /current copy, running/);
+  assert.match(lines[3] ?? '', /^ +sufficient to start .*offline-accepted\)$/);
+  const weak = copies.map((copy) => ({ ...copy, enough: false }));
+  assert.doesNotMatch(explainCopies(weak, { gates: [waitGate('grace', '', '')] }).join('\n'), /stronger/);
   assert.match(
-    lines[3] ?? '',
-    /^ +sufficient to start .*offline-accepted\); for stronger proof: check the network cable of pve1; if it is connected, make sure that pve1 is powered off/,
+    explainCopies(weak, { gates: [fail('proof', '', null)] })[3] ?? '',
+    /; for stronger proof: check the network cable of pve1; if it is connected, make sure that pve1 is powered off/,
   );
 });
 

@@ -44,3 +44,11 @@ test('status does not advise a failback that has happened since the last poll', 
   });
   assert.doesNotMatch((await stage.run('status')).stdout, advice);
 });
+
+test('the summary of a dry run is from its own poll', async (t) => {
+  const stage = await openInside(t);
+  assert.match((await stage.run('check-and-failover')).stdout, /^(\d) of \1 guests healthy$/m);
+  stage.lab.breakService('web');
+  const { stdout } = await stage.run('check-and-failover', '--dry-run');
+  assert.match(stdout, /guests healthy; unhealthy: web$/m);
+});

@@ -6,6 +6,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Event } from '../../lib/model/events.ts';
 import { createReporter } from '../../lib/tell/progress/reporter.ts';
+import { INTERNAL } from '../../lib/model/internal.ts';
 
 interface Story {
   readonly events: readonly Event[];
@@ -30,7 +31,9 @@ for await (const text of createInterface({ input: process.stdin })) {
     steps: true,
   });
   for (const event of events) {
-    reporter.report(event);
+    // JSON has no symbol keys.
+    const isQueued = event.kind === 'note' && event.text === 'queued';
+    reporter.report(isQueued ? { ...event, [INTERNAL]: { untilStarted: true } } : event);
     await new Promise((resolve) => setImmediate(resolve));
     now += 1000;
   }

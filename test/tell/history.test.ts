@@ -5,6 +5,7 @@ import { historyDetail, historyOf, historyTable } from '../../lib/tell/views/his
 import { at } from '../decide/parts.ts';
 import { dueWorld } from '../decide/world.ts';
 import { draftOperation, elsewhere } from '../state/fixtures.ts';
+import { noticesOfOperation } from '../../lib/tell/notify/notices.ts';
 
 const T = Date.UTC(2026, 10, 22, 12);
 const MINUTE = 60_000;
@@ -47,7 +48,7 @@ test('an operation shows the downtime, the data loss and the duration of each st
     `${ID}  failover web: done, took 2 min`,
     '  reason     three failed checks',
     '  downtime   5 min (until the guest passed its checks)',
-    '  data loss  4 h (the age of the backup)',
+    '  data loss  4 h (from the backup to the failure)',
     '  +5 s          restore (55 s) — restored on pve2',
     '  +1 min        verify health FAILED',
   ]);
@@ -124,4 +125,22 @@ test('the table names a VM as one, and fits 80 columns', () => {
       .filter((line) => line.length > 80),
     [],
   );
+});
+
+test('on a narrow terminal, the id and the cost are below the row', () => {
+  assert.deepEqual(historyTable(historyOf([moved()]), 80).split('\n'), [
+    'STARTED           GUEST  TYPE      STATUS',
+    '2026-11-22 12:03  web    failover  done',
+    `    ${ID}`,
+    '    downtime 5 min, data loss 4 h',
+  ]);
+});
+
+test('a restart after which the checks still fail did not help, and is cancelled only in JSON', () => {
+  const op = moved({ kind: 'restart', status: 'cancelled' });
+  const rows = historyOf([op]);
+  assert.match(historyTable(rows, 80), /restart {2}did not help$/m);
+  assert.doesNotMatch(JSON.stringify(rows), /did not help/);
+  const titles = [op, { ...op, steps: [] }].flatMap(noticesOfOperation).map(({ title }) => title);
+  assert.deepEqual(titles, ['web: restart in place did not help', 'web: restart in place cancelled']);
 });

@@ -11,6 +11,7 @@ import {
 } from '../../lib/tell/views/node-table.ts';
 import { HOUR, copyOf, MINUTE, NOW } from '../decide/parts.ts';
 import { world, type World } from '../decide/world.ts';
+import { graceLines } from '../../lib/tell/views/grace-periods.ts';
 
 /** A management controller can also power a node on. */
 const SWITCH: FenceConfig = {
@@ -227,4 +228,29 @@ test('the table fits a narrow terminal', () => {
     text,
   );
   assert.match(text, /^NODE +STATE .*DETAIL\npve1 +online .*if it fails: dns fails over automatically/);
+});
+
+test('a guest that has moved since the last poll is not another guest of the node that it left', () => {
+  const w = world();
+  const record = w.state.containers['dns'] ?? assert.fail();
+  record.current = { ...(record.current ?? assert.fail()), node: 'pve2', vmid: 1_000_101, epoch: 1 };
+  record.lastFailoverAt = w.observation.at + MINUTE;
+  assert.equal(pve1(w).others, 0);
+});
+
+test('an offline node has a headline with the command until a run sees the grace period end', () => {
+  const w = world().entry('dns', { intervalMs: 10_000, nodeGraceMs: 2 * MINUTE });
+  const record = w.state.containers['dns'] ?? assert.fail();
+  record.streak = { kind: 'silent', since: NOW, begunAt: NOW };
+  const lines = (countedAt: number, now: number): string[] => {
+    record.countedAt = countedAt;
+    const nodes = [{ ...pve1(w), state: 'offline' as const }];
+    return graceLines({ inventory: w.inventory, state: w.state, nodes, busy: new Set(), now });
+  };
+  assert.deepEqual(lines(NOW, NOW + 38_000), [
+    'pve1 is offline; the grace period of dns ends in 1 min 17 s (nodeGrace)',
+    '  → wait, or if pve1 has failed, run `proxwarden failover --node pve1`',
+  ]);
+  assert.match(lines(NOW, NOW + 3 * MINUTE)[0] ?? '', /ends at the next run/);
+  assert.deepEqual(lines(NOW + 3 * MINUTE, NOW + 3 * MINUTE), []);
 });

@@ -72,7 +72,7 @@ test('before the first run, the header shows the commands to run instead of coun
     { columns: 200, rows: 24 },
   );
   assert.deepEqual(head, [
-    'last run: never (run `proxwarden check` to poll now, and `proxwarden install` to schedule runs)',
+    'last run: never (run `proxwarden check-and-failover` for a single run, or `proxwarden install` to schedule runs)',
   ]);
 });
 

@@ -185,6 +185,39 @@ test('nothing is wider than a narrow terminal, and one without UTF-8 gets ASCII'
   assert.match(screen, /x restore: disk full/);
 });
 
+test('a finished step is wrapped, not cut off', async () => {
+  const note = `${'the node is off, '.repeat(8)}so the copy may start`;
+  const done = { ...EVENTS['step-done'], step: 'restore', note };
+  const frame = lastFrame(
+    (await draw([EVENTS['operation-started'], done, EVENTS['operation-ended']])).screen,
+  );
+  assert.ok(
+    frame
+      .map((line) => line.trim())
+      .join(' ')
+      .includes(`restore: ${note}`),
+    frame.join('\n'),
+  );
+  for (const line of frame) assert.ok(line.length <= 80, line);
+});
+
+test('a held note about the queue is dropped if that guest has started since', async () => {
+  const queued = (container: string): Event => ({ kind: 'note', level: 'info', container, text: 'queued' });
+  const second = { operation: 'op-2', container: 'web' };
+  const { lines } = await draw([
+    EVENTS['operation-started'],
+    queued('web'),
+    queued('db'),
+    { ...EVENTS['operation-started'], ...second },
+    EVENTS['operation-ended'],
+    { ...EVENTS['operation-ended'], ...second },
+  ]);
+  assert.deepEqual(
+    lines.filter((line) => line.endsWith('queued')),
+    ['db: queued'],
+  );
+});
+
 for (const archive of [
   'vzdump-lxc-101-2026_11_22-09_18_58.tar.zst',
   'vzdump-qemu-201-2026_11_22-09_18_58.vma.zst',

@@ -113,7 +113,7 @@ export async function powerOnManually(context: ActContext, request: PowerRequest
       kind: 'note',
       level: 'warn',
       container: op.container,
-      text: `canceled ${waitingText(op)}`,
+      text: `cancelled ${waitingText(op)}`,
     });
   for (const driver of able) {
     const { trouble, read } = await switchPower(context, driver, {

@@ -9,6 +9,8 @@ import type { Operation } from '../../model/operation.ts';
 import { endOperation, hasBegun } from '../../model/phase.ts';
 import type { OperationOutcome } from './outcome.ts';
 import { type OperationContext } from './steps.ts';
+import { INTERNAL } from '../../model/internal.ts';
+import { statusLabel } from '../../model/step-names.ts';
 
 /** The kinds of operation that succeed only if the service passes its checks. */
 const VERIFIED_KINDS: ReadonlySet<Operation['kind']> = new Set(['failover', 'start', 'restart']);
@@ -36,6 +38,7 @@ export async function finishOperation(context: OperationContext, outcome: Operat
     failback: op.data.failback,
     container: op.container,
     status: outcome.status,
+    [INTERNAL]: { statusLabel: statusLabel(op) },
     text: outcome.text,
     next: outcome.next,
     since: op.data.detectedAt,

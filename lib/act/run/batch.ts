@@ -9,6 +9,7 @@ import type { Operation } from '../../model/operation.ts';
 import type { ActContext } from '../operation/context.ts';
 import { beginOperation } from '../failover/execute.ts';
 import { QueuedError, waitForSlotChange, whyQueued } from '../operation/restore-slot.ts';
+import { INTERNAL } from '../../model/internal.ts';
 
 interface DueAction {
   readonly guest: ProtectedGuest;
@@ -119,7 +120,13 @@ function reportWaiting(
     reported.add(guest.name);
     const why = whyQueued(context, decision.action, active) ?? 'another run took the slot';
     const text = `queued (${why}); ${then}`;
-    context.reporter.report({ kind: 'note', level: 'info', container: guest.name, text });
+    context.reporter.report({
+      kind: 'note',
+      level: 'info',
+      container: guest.name,
+      text,
+      [INTERNAL]: { untilStarted: true },
+    });
   }
   return active;
 }

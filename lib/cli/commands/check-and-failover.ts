@@ -246,11 +246,16 @@ async function oneRun(
         // The run has changed the copies since, and its steps have already reported each proof.
         const done = result.outcomes.some((o) => o.container === d.container);
         const proofs = done ? [] : (copies.get(d.container) ?? []);
-        for (const line of [...explainDecision(d, args.dryRun), ...explainCopies(proofs)])
+        for (const line of [...explainDecision(d, args.dryRun), ...explainCopies(proofs, d)])
           printOut(invocation.io, line);
       }
     }
-    printOut(invocation.io, healthText(rows));
+    // A dry run stores nothing, so the rows have the health of the previous run.
+    const polled = new Map(result.decisions.map(({ container, verdict }) => [container, verdict.kind]));
+    const shown = args.dryRun
+      ? rows.map((r) => ({ ...r, verdict: polled.get(r.container) ?? r.verdict }))
+      : rows;
+    printOut(invocation.io, healthText(shown));
   }
   for (const name of guestsInErrorState(result.state, result.decisions)) {
     // The guest's decision has already given the reason.

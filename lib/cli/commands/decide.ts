@@ -63,7 +63,10 @@ export async function runDecide(args: DecideArgs, invocation: Invocation): Promi
     const copies = copyProofs({ inventory, observation, state: state.read(), now: observation.at });
     for (const decision of decisions) {
       const lines = args.explain
-        ? [...explainDecision(decision, true), ...explainCopies(copies.get(decision.container) ?? [])]
+        ? [
+            ...explainDecision(decision, true),
+            ...explainCopies(copies.get(decision.container) ?? [], decision),
+          ]
         : [decisionText(decision, true)];
       for (const line of lines) printOut(io, line);
     }

@@ -6,9 +6,14 @@ import { readStatus, statusExitCode } from '../status.ts';
 import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { nodeTable } from '../../tell/views/node-table.ts';
-import { lastRunText, statusNotes, statusWarnings, withoutReasons } from '../../tell/views/status-text.ts';
+import {
+  lastRunText,
+  statusHeadlines,
+  statusNotes,
+  statusWarnings,
+  withoutReasons,
+} from '../../tell/views/status-text.ts';
 import { statusList } from '../../tell/views/status-table.ts';
-import { requiredActionLines } from '../../tell/views/action-required.ts';
 import type { CommonArgs } from '../directories.ts';
 
 interface StatusArgs extends CommonArgs {
@@ -44,7 +49,7 @@ export async function runStatus(args: StatusArgs, invocation: Invocation): Promi
     io.out(toJson(found));
     return statusExitCode(found);
   }
-  const needs = requiredActionLines(found.needs);
+  const needs = statusHeadlines(found);
   for (const line of needs) printOut(io, line);
   if (needs.length > 0) io.out('');
   io.out(statusList(withoutReasons(found.containers), io.columns));

@@ -11,7 +11,7 @@ export const hooks = f.strict({
     .array(hook)
     .max(20)
     .optional()
-    .describe('Programs to run before a failover changes anything. If one fails, the failover is canceled.'),
+    .describe('Programs to run before a failover changes anything. If one fails, the failover is cancelled.'),
   after: z
     .array(hook)
     .max(20)

@@ -11,6 +11,8 @@ import type { Event } from '../../model/events.ts';
 import { getOwn } from '../../util/lists.ts';
 import { RESOLVED } from '../progress/group-messages.ts';
 import { failbackAdvice, nodeIsBackTitle, resolutionOf } from './resolved.ts';
+import { INTERNAL } from '../../model/internal.ts';
+import { statusLabel } from '../../model/step-names.ts';
 
 export const Notice = z.object({
   /** Deduplication key: each fact is reported once. */
@@ -133,6 +135,7 @@ export function noticesOfOperation(op: Operation): Notice[] {
             failback: op.data.failback,
             backupAt: op.data.backupAt,
             status: op.status,
+            [INTERNAL]: { statusLabel: statusLabel(op) },
             text,
           },
           op.endedAt ?? op.createdAt,
@@ -162,7 +165,7 @@ function startedNotice(event: Pick<Ended, 'operation' | 'container' | 'since' | 
 const ENDS: Readonly<Record<Operation['status'], readonly [string, Urgency]>> = {
   running: ['in progress', 'info'],
   done: ['done', 'info'],
-  cancelled: ['canceled', 'warning'],
+  cancelled: ['cancelled', 'warning'],
   failed: ['FAILED', 'urgent'],
   error: ['FAILED, action required', 'urgent'],
 };
@@ -170,7 +173,8 @@ const ENDS: Readonly<Record<Operation['status'], readonly [string, Urgency]>> = 
 function endedNotice(event: Ended, at: number): Notice | null {
   const { operation, of, container, status, text, next } = event;
   if (of !== 'failover' && of !== 'restart' && of !== 'start') return null;
-  const [word, urgency] = ENDS[status];
+  const [usual, urgency] = ENDS[status];
+  const word = status === 'cancelled' ? (event[INTERNAL]?.statusLabel ?? usual) : usual;
   const topic = of === 'failover' ? 'failover' : 'restart';
   const name = {
     failover: event.failback === true ? 'failback' : 'failover',

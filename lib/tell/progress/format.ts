@@ -7,6 +7,7 @@ import { formatDuration } from '../../util/units.ts';
 import { failureCount, oneLine } from '../../util/text.ts';
 import type { Event } from '../../model/events.ts';
 import { blockingGate, isFailback, stoppingGate } from '../../decide/gate.ts';
+import { INTERNAL } from '../../model/internal.ts';
 
 type Formatters = { readonly [K in Event['kind']]: (event: Extract<Event, { kind: K }>) => string | null };
 
@@ -33,7 +34,8 @@ const formatters: Formatters = {
   'step-progress': (e) => `${e.container}: ${stepLabel(e.step)} ${bar(e.percent)}${e.text}`,
   'step-done': (e) => `${e.container}: ${stepLabel(e.step)}: ${e.note}`,
   'step-failed': (e) => `${e.container}: ${stepLabel(e.step)} failed: ${e.note}`,
-  'operation-ended': (e) => `${e.container}: ${e.operation} ${e.status}: ${e.text}`,
+  'operation-ended': (e) =>
+    `${e.container}: ${e.operation} ${e[INTERNAL]?.statusLabel ?? e.status}: ${e.text}`,
   reconciled: (e) => `${e.container}: ${e.text}`,
   brake: (e) => `${e.container === null ? '' : `${e.container}: `}${e.text}`,
 };
@@ -106,8 +108,10 @@ export function explainDecision(decision: Decision, dryRun = false): string[] {
     `  health    ${decision.verdict.kind} (${decision.verdict.reason})`,
   ];
   for (const gate of decision.gates) {
-    lines.push(`  ${gate.ok ? 'pass' : 'FAIL'}  ${gate.gate.padEnd(8)} ${gate.evidence}`);
-    if (gate.flip !== null) lines.push(`        to ${gate.ok ? 'change this' : 'fix'}: ${gate.flip}`);
+    const waits = gate.waits === true || (decision.kind === 'wait' && gate === stoppingGate(decision));
+    lines.push(`  ${gate.ok ? 'pass' : waits ? 'wait' : 'FAIL'}  ${gate.gate.padEnd(8)} ${gate.evidence}`);
+    if (gate.flip !== null)
+      lines.push(`        to ${gate.ok ? 'change this' : waits ? 'proceed' : 'fix'}: ${gate.flip}`);
   }
   for (const { what, why } of decision.rejected) lines.push(`  rejected  ${what}: ${why}`);
   return lines.map(oneLine);
@@ -115,11 +119,13 @@ export function explainDecision(decision: Decision, dryRun = false): string[] {
 
 /**
  * Explains for `--explain` why each copy of a guest counts as off: the proof level, the evidence, and how to raise the
- * level.
+ * level if it blocks the decision. Otherwise that advice would ask for work that ProxWarden does itself.
  */
-export function explainCopies(copies: readonly CopyProof[]): string[] {
+export function explainCopies(copies: readonly CopyProof[], { gates }: Pick<Decision, 'gates'>): string[] {
+  const lacksProof = gates.some(({ gate, ok, waits }) => gate === 'proof' && !ok && waits !== true);
   const lines = copies.flatMap(({ copy, proof, required, enough, wanted }) => {
-    const raise = proof.raise.length === 0 ? '' : `; for stronger proof: ${proof.raise.join('; ')}`;
+    const advises = lacksProof && !enough && proof.raise.length > 0;
+    const raise = advises ? `; for stronger proof: ${proof.raise.join('; ')}` : '';
     const use = enough ? 'sufficient' : 'not sufficient';
     return [
       `  copy  ${copy} (proof: ${PROOF_NAMES[proof.level]}): ${proof.rests.join('; ')}`,

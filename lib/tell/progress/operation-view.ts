@@ -5,6 +5,7 @@ import { redact } from '../../util/redact.ts';
 import { printable } from '../../util/text.ts';
 import { toAscii } from '../formats/ascii.ts';
 import { createTaskSlot, type TerminalInfo } from './task-list.ts';
+import { wrapText } from '../formats/wrap.ts';
 
 type Result = { readonly kind: 'done' | 'failed' | 'skipped' | 'unstarted' | 'cut'; readonly note: string };
 
@@ -96,7 +97,7 @@ export function createOperationView(
       for (const { take } of places) take(null);
     },
     draw(task) {
-      task.title = fitToWidth(title, terminal);
+      task.title = wrapToWidth(title, terminal);
       return task.newListr(
         [
           ...first.map((slot): ListrTask<unknown, typeof DefaultRenderer> => ({
@@ -132,7 +133,10 @@ async function drawStep(slot: Slot, task: Task, terminal: TerminalInfo): Promise
     task.skip(fitToWidth(`${slot.label} (${note})`, terminal));
     return;
   }
-  task.title = fitToWidth(kind === 'cut' ? `${slot.label}: interrupted` : `${slot.label}: ${note}`, terminal);
+  task.title = wrapToWidth(
+    kind === 'cut' ? `${slot.label}: interrupted` : `${slot.label}: ${note}`,
+    terminal,
+  );
   if (kind !== 'done') throw new Error(task.title);
 }
 
@@ -162,11 +166,25 @@ function createSlot(name: string): Slot {
  */
 const ARCHIVE = /\S+\/vzdump-(?:lxc|qemu)-\d+-(\d{4})_(\d\d)_(\d\d)-(\d\d)_(\d\d)_\d\d\.[\w.]*\w/g;
 
-function fitToWidth(text: string, { columns, ascii }: TerminalInfo): string {
+function lineOf(text: string, { columns, ascii }: TerminalInfo): { plain: string; width: number } {
   const line = printable(redact(text).replaceAll(/\s+/g, ' '));
   const width = Math.max(columns() - MARGIN, 8);
   const short = line.length > width ? line.replaceAll(ARCHIVE, 'backup $1-$2-$3 $4:$5') : line;
-  const plain = ascii ? toAscii(short) : short;
-  const dots = ascii ? '...' : '…';
+  return { plain: ascii ? toAscii(short) : short, width };
+}
+
+/** For text that keeps changing: it stays on one line, so that the list does not jump. */
+function fitToWidth(text: string, terminal: TerminalInfo): string {
+  const { plain, width } = lineOf(text, terminal);
+  const dots = terminal.ascii ? '...' : '…';
   return plain.length > width ? `${plain.slice(0, width - dots.length)}${dots}` : plain;
+}
+
+/** For text that stays on the screen: nothing is cut off, and a word that is longer than a line is split. */
+function wrapToWidth(text: string, terminal: TerminalInfo): string {
+  const { plain, width } = lineOf(text, terminal);
+  const piece = new RegExp(`.{1,${width}}`, 'gu');
+  return wrapText(plain, width, '')
+    .flatMap((line) => line.match(piece) ?? [])
+    .join('\n');
 }

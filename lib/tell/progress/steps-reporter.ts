@@ -5,6 +5,7 @@ import { createOperationView, type OperationView } from './operation-view.ts';
 import { bar, formatEvent, operationTitle } from './format.ts';
 import { waitText } from '../../util/waits.ts';
 import { after, openTaskList, type TerminalInfo, type TaskList } from './task-list.ts';
+import { INTERNAL } from '../../model/internal.ts';
 
 const HINT_EVERY_MS = 500;
 
@@ -22,6 +23,8 @@ export function stepsReporter({
 } & TerminalInfo): Reporter {
   const drawings = new Map<string, OperationView>();
   const held: (() => void)[] = [];
+  /** The guests whose latest note says that they are queued, until their operation starts. */
+  const queued = new Set<string | null>();
   let screen: TaskList | null = null;
   let drawn: Promise<void> = Promise.resolve();
   let hints: NodeJS.Timeout | undefined;
@@ -33,6 +36,7 @@ export function stepsReporter({
   }
 
   function open(event: Extract<Event, { kind: 'operation-started' | 'operation-resumed' }>): void {
+    queued.delete(event.container);
     const title =
       event.kind === 'operation-started' ? operationTitle(event) : (formatEvent(event) ?? event.operation);
     const drawing = createOperationView(title, event.steps, terminal);
@@ -110,7 +114,11 @@ export function stepsReporter({
 
   function hold(event: Event): void {
     const at = now();
-    const show = (): void => line(event, at);
+    const expires = event.kind === 'note' && event[INTERNAL]?.untilStarted === true;
+    if (expires) queued.add(event.container);
+    const show = (): void => {
+      if (!expires || queued.has(event.container)) line(event, at);
+    };
     if (drawings.size > 0) held.push(show);
     // Messages keep their order: earlier ones may not be on the screen yet.
     else drawn = after(drawn, show);

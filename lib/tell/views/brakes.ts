@@ -103,5 +103,5 @@ export function runningOperationLine({
   const what = `${container}: ${kind} ${operation} is in progress (${stepLabel(step)})`;
   return goesOn
     ? `${what} and will finish, because it is past the point of safe rollback`
-    : `${what} and will be canceled at its next step, because nothing has been stopped, powered off or restored yet`;
+    : `${what} and will be cancelled at its next step, because nothing has been stopped, powered off or restored yet`;
 }

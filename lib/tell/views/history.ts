@@ -2,10 +2,12 @@
 import { failoverCost, type FailoverCost } from '../../decide/times/cost.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { storedKind } from '../../model/cluster/guest-kind.ts';
-import { operationLabel, stepLabel } from '../../model/step-names.ts';
+import { operationLabel, statusLabel, stepLabel } from '../../model/step-names.ts';
 import type { Operation } from '../../model/operation.ts';
 import { formatDuration, formatStamp } from '../../util/units.ts';
 import { table } from '../formats/tables.ts';
+import { INTERNAL } from '../../model/internal.ts';
+import { wrapLines, wrapText } from '../formats/wrap.ts';
 
 export interface HistoryRow extends FailoverCost {
   readonly operation: string;
@@ -18,6 +20,7 @@ export interface HistoryRow extends FailoverCost {
   /** The cluster of the copy with which the operation began; null: it moves nothing. */
   readonly cluster: string | null;
   readonly status: Operation['status'];
+  readonly [INTERNAL]?: { readonly statusLabel: string };
   /** Epoch ms. */
   readonly startedAt: number;
   /** null: the operation is in progress, or was interrupted. */
@@ -62,6 +65,7 @@ function rowOf(op: Operation): HistoryRow {
     ...kind,
     cluster: action?.from.cluster ?? null,
     status: op.status,
+    [INTERNAL]: { statusLabel: statusLabel(op) },
     startedAt: op.createdAt,
     endedAt: op.endedAt,
     reason: op.reason,
@@ -79,37 +83,43 @@ function rowOf(op: Operation): HistoryRow {
   };
 }
 
-/** Below this width, each operation's id, move and cost share the last column. */
+/** The row's status as it is displayed. */
+export function statusCell(row: HistoryRow): string {
+  return row[INTERNAL]?.statusLabel ?? row.status;
+}
+
+/** Below this width, each operation's id, move and cost go below its row. */
 const NARROW = 140;
+
+function narrowTable(rows: readonly HistoryRow[], width: number): string {
+  const [header = '', ...lines] = table(
+    ['STARTED', 'GUEST', 'TYPE', 'STATUS'],
+    rows.map((row) => [formatStamp(row.startedAt).slice(0, -3), row.container, row.label, statusCell(row)]),
+    Infinity,
+  ).split('\n');
+  const body = rows.flatMap((row, index) => {
+    const cost = [
+      ...(row.outageMs === null ? [] : [`downtime ${formatDuration(row.outageMs)}`]),
+      ...(row.lostMs === null ? [] : [`data loss ${formatDuration(row.lostMs)}`]),
+    ];
+    const details = [[row.operation, ...(row.moveText === null ? [] : [row.moveText])], cost]
+      .filter((parts) => parts.length > 0)
+      .flatMap((parts) => wrapText(parts.join(', '), width, '    '));
+    return [lines[index] ?? '', ...details];
+  });
+  return wrapLines([header, ...body].join('\n'), width);
+}
 
 /** A table with one row per operation. */
 export function historyTable(rows: readonly HistoryRow[], width: number): string {
-  if (width < NARROW)
-    return table(
-      ['STARTED', 'GUEST', 'TYPE', 'STATUS', 'OPERATION'],
-      rows.map((row) => [
-        formatStamp(row.startedAt).slice(0, -3),
-        row.container,
-        row.label,
-        row.status,
-        [
-          row.operation,
-          row.moveText ?? [],
-          row.outageMs === null ? [] : `downtime ${formatDuration(row.outageMs)}`,
-          row.lostMs === null ? [] : `data loss ${formatDuration(row.lostMs)}`,
-        ]
-          .flat()
-          .join(', '),
-      ]),
-      width,
-    );
+  if (width < NARROW) return narrowTable(rows, width);
   return table(
     ['STARTED', 'GUEST', 'TYPE', 'STATUS', 'DURATION', 'DOWNTIME', 'DATA LOSS', 'OPERATION', 'MOVE'],
     rows.map((row) => [
       formatStamp(row.startedAt),
       row.container,
       row.label,
-      row.status,
+      statusCell(row),
       row.endedAt === null ? '-' : formatDuration(row.endedAt - row.startedAt),
       row.outageMs === null ? '-' : formatDuration(row.outageMs),
       row.lostMs === null ? '-' : formatDuration(row.lostMs),
@@ -125,13 +135,15 @@ export function historyTable(rows: readonly HistoryRow[], width: number): string
 export function historyDetail(row: HistoryRow): string[] {
   const took = row.endedAt === null ? 'not finished' : `took ${formatDuration(row.endedAt - row.startedAt)}`;
   return [
-    `${row.operation}  ${row.label} ${row.container}: ${row.status}, ${took}`,
+    `${row.operation}  ${row.label} ${row.container}: ${statusCell(row)}, ${took}`,
     `  reason     ${row.reason}`,
     ...(row.moveText === null ? [] : [`  move       ${row.moveText}`]),
     ...(row.outageMs === null
       ? []
       : [`  downtime   ${formatDuration(row.outageMs)} (until the guest passed its checks)`]),
-    ...(row.lostMs === null ? [] : [`  data loss  ${formatDuration(row.lostMs)} (the age of the backup)`]),
+    ...(row.lostMs === null
+      ? []
+      : [`  data loss  ${formatDuration(row.lostMs)} (from the backup to the failure)`]),
     ...row.steps.map(({ step, status, startedAt, tookMs, note }) =>
       [
         `  +${formatDuration(Math.max(startedAt - row.startedAt, 0)).padEnd(12)}`,

@@ -10,6 +10,7 @@ import { counted, listed } from '../../util/text.ts';
 import { formatAge, formatAgo } from '../../util/units.ts';
 import { table } from '../formats/tables.ts';
 import { addTo } from '../../util/lists.ts';
+import { isVmidOfGuest } from '../../decide/copies/clusters-and-vmids.ts';
 
 /**
  * What happens to a guest if its node fails, as `doctor` predicts: `automatic` is failed over, `by-hand` waits for an
@@ -119,6 +120,13 @@ function rowOf(input: NodesInput, cluster: string, node: string, containers: Nod
   const switchedOffAt = poweredOffTime(state, place, answered);
   const read = powerOf(view?.fences.filter((fence) => fence.node === node) ?? []);
   const here = new Set(containers.map(({ container }) => state.containers[container]?.current?.vmid));
+  // The observation still shows these guests on the nodes that they have left.
+  const moved = Object.values(input.inventory.guests).filter(({ name }) => {
+    const { lastFailoverAt, current } = state.containers[name] ?? {};
+    return Math.max(lastFailoverAt ?? 0, current?.since ?? 0) > observation.at;
+  });
+  const isOther = (vmid: number): boolean =>
+    !here.has(vmid) && !moved.some((guest) => isVmidOfGuest(guest, cluster, vmid));
   const row: Omit<NodeRow, 'detail'> = {
     cluster,
     node,
@@ -141,7 +149,7 @@ function rowOf(input: NodesInput, cluster: string, node: string, containers: Nod
     others:
       seen === undefined
         ? null
-        : (view?.guests ?? []).filter((g) => g.node === node && g.status === 'running' && !here.has(g.vmid))
+        : (view?.guests ?? []).filter((g) => g.node === node && g.status === 'running' && isOther(g.vmid))
             .length,
   };
   return { ...row, detail: detailOf(row, input, own?.quorate === false) };

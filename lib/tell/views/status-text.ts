@@ -6,12 +6,13 @@ import type { Suspension, State } from '../../model/state/state.ts';
 import type { Operation } from '../../model/operation.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import { counted, listed } from '../../util/text.ts';
-import { formatAgo } from '../../util/units.ts';
+import { formatAgo, formatMoment } from '../../util/units.ts';
 import { pauseLines, type MaintenanceRow } from './brakes.ts';
 import { nodeTable, type NodeRow } from './node-table.ts';
 import { statusTable, type StatusRow } from './status-table.ts';
 import { requiredActionLines, type RequiredAction } from './action-required.ts';
 import { wrapLines } from '../formats/wrap.ts';
+import { INTERNAL } from '../../model/internal.ts';
 
 /** The rows without their error reasons, which are shown above the tables. */
 export function withoutReasons(rows: readonly StatusRow[]): StatusRow[] {
@@ -44,12 +45,18 @@ export interface Status {
   readonly operations: readonly (Pick<
     Operation,
     'id' | 'kind' | 'container' | 'status' | 'createdAt' | 'endedAt' | 'reason'
-  > & { readonly label: string })[];
+  > & { readonly label: string; readonly [INTERNAL]?: { readonly statusLabel: string } })[];
   readonly paused: Suspension | null;
   readonly maintenance: readonly MaintenanceRow[];
   readonly limits: Inventory['limits'] & { readonly withinHour: number };
   readonly fenceConfirmed: State['fenceConfirmed'];
   readonly problems: readonly string[];
+  readonly [INTERNAL]?: { readonly graceLines: readonly string[] };
+}
+
+/** The lines above the tables: what requires action now, then what may require it soon. */
+export function statusHeadlines(status: Status): string[] {
+  return [...requiredActionLines(status.needs), ...(status[INTERNAL]?.graceLines ?? [])];
 }
 
 /** The notes below the tables. */
@@ -67,11 +74,19 @@ export function statusNotes(status: Status): string[] {
       : [
           `automatic failover is suspended after ${counted(limits.withinHour, 'failover')} within an hour (limits.failoversPerHour)`,
         ]),
-    // A running operation is shown in its guest's row, and a successful reconcile needs no mention.
-    ...operations
-      .filter((op) => op.status !== 'running' && !(op.kind === 'reconcile' && op.status === 'done'))
-      .map((op) => `${op.id}  ${op.label} ${op.container}: ${op.status}`),
+    ...operationNotes(operations, at),
   ];
+}
+
+function operationNotes(operations: Status['operations'], now: number): string[] {
+  const lines = operations
+    // A running operation is shown in its guest's row, and a successful reconcile needs no mention.
+    .filter((op) => op.status !== 'running' && !(op.kind === 'reconcile' && op.status === 'done'))
+    .map(
+      (op) =>
+        `  ${formatMoment(op.endedAt ?? op.createdAt, now)}  ${op.id}  ${op.label} ${op.container}: ${op[INTERNAL]?.statusLabel ?? op.status}`,
+    );
+  return lines.length === 0 ? [] : ['recent operations:', ...lines];
 }
 
 /** A line for each node. */
@@ -106,7 +121,7 @@ export function statusWarnings({ stale, lookedAt, problems, at }: Status): strin
 
 export function lastRunText({ lastRunAt, lookedAt, at }: Status): string {
   if (lastRunAt !== null) return `last run: ${formatAgo(lookedAt, at)}`;
-  const look = lookedAt === 0 ? '`proxwarden check` to poll now, and ' : '';
+  const look = lookedAt === 0 ? '`proxwarden check-and-failover` for a single run, or ' : '';
   return `last run: never (run ${look}\`proxwarden install\` to schedule runs)`;
 }
 
@@ -144,7 +159,7 @@ export function statusScreen(
     head: [
       ...wrapped(summary.join(', ')),
       ...pauseLines(status, status.at).flatMap(wrapped),
-      ...requiredActionLines(status.needs).flatMap(wrapped),
+      ...statusHeadlines(status).flatMap(wrapped),
       ...statusWarnings(status).flatMap((text) => wrapped(`warning: ${text}`)),
     ],
     body: [

@@ -8,7 +8,7 @@
 - wait 90s
 - plugs well
 - run fence on pve1 --yes pve1
-- expect said /canceled failover/
+- expect said /cancelled failover/
 - expect exit 0
 - join
 - wait 40s

@@ -55,7 +55,7 @@ export async function runRehearse(args: RehearseArgs, invocation: Invocation): P
     io.err(wrapLines(text, io.columns));
     const typed = await askers(invocation.signal).ask(`Type ${place.node} to start:`);
     if (typed !== place.node)
-      throw new InputError(`canceled because the input was not ${place.node}; nothing was changed`);
+      throw new InputError(`cancelled because the input was not ${place.node}; nothing was changed`);
     const operator = personAt(askers, invocation);
     const result = await rehearse(session, plan, {
       operator,

@@ -11,6 +11,7 @@ import { latencyText, percentText } from './figures.ts';
 import type { PredictedOutcome, Report, ReportGuest } from './model.ts';
 import { outageRows } from './outages.ts';
 import { findingTexts, headline, tiles } from './summary.ts';
+import { statusCell } from '../../../tell/views/history.ts';
 
 /** How many outages are shown, the newest first. */
 const OUTAGES = 20;
@@ -122,7 +123,7 @@ export function reportMarkdown(report: Report): string {
             formatStamp(op.startedAt),
             escapeMarkdown(op.container),
             op.label,
-            op.status,
+            statusCell(op),
             op.endedAt === null ? '–' : formatDuration(op.endedAt - op.startedAt),
             op.outageMs === null ? '–' : formatDuration(op.outageMs),
             op.lostMs === null ? '–' : formatDuration(op.lostMs),

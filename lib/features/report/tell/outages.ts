@@ -2,7 +2,7 @@
 import type { EventRecord } from '../../../model/operation.ts';
 import type { State } from '../../../model/state/state.ts';
 import { formatDuration } from '../../../util/units.ts';
-import type { HistoryRow } from '../../../tell/views/history.ts';
+import { statusCell, type HistoryRow } from '../../../tell/views/history.ts';
 
 export interface Outage {
   /** Epoch ms. */
@@ -70,16 +70,16 @@ function outageCause({ cause, container, text }: EventRecord): string | null {
   return cause ?? (text.startsWith(legacy) ? text.slice(legacy.length) : null);
 }
 
-const ENDS: Readonly<Record<Exclude<HistoryRow['status'], 'done'>, string>> = {
+const ENDS: Readonly<Partial<Record<HistoryRow['status'], string>>> = {
   running: 'in progress',
-  cancelled: 'canceled',
   failed: 'failed',
   error: 'failed',
 };
 
-function remedyText({ label, status, moveText }: HistoryRow): string {
+function remedyText(row: HistoryRow): string {
+  const { label, status, moveText } = row;
   const what = moveText === null ? label : `${label} (${moveText})`;
-  return status === 'done' ? what : `${what}: ${ENDS[status]}`;
+  return status === 'done' ? what : `${what}: ${ENDS[status] ?? statusCell(row)}`;
 }
 
 export interface OutageRow extends Outage {

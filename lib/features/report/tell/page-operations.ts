@@ -1,7 +1,7 @@
 /** The page's timeline of operations. Pure. */
 import { stepLabel } from '../../../model/step-names.ts';
 import { formatDuration } from '../../../util/units.ts';
-import type { HistoryRow } from '../../../tell/views/history.ts';
+import { statusCell, type HistoryRow } from '../../../tell/views/history.ts';
 import { html, type Html } from './html.ts';
 import { badge, time, type Severity } from './components.ts';
 
@@ -21,7 +21,7 @@ export function timeline(operations: readonly HistoryRow[]): Html {
       (row) =>
         html` <li class="${ENDS[row.status]}">
           ${time(row.startedAt)}
-          <h3>${row.label} of ${row.container} ${badge(ENDS[row.status], row.status)}</h3>
+          <h3>${row.label} of ${row.container} ${badge(ENDS[row.status], statusCell(row))}</h3>
           <p class="small">${factsOf(row).join(' · ')}</p>
           <details>
             <summary>
