@@ -27,7 +27,7 @@ test('formats each event as one line', () => {
     'step-failed': 'dns: restore failed: disk full',
     'operation-ended': 'dns: op-1 failed: disk full',
     answers: null,
-    reconciled: 'dns: kept down',
+    reconciled: 'dns: reconciled: kept down',
     brake: 'dns: in maintenance',
   });
 });

@@ -36,7 +36,7 @@ const formatters: Formatters = {
   'step-failed': (e) => `${e.container}: ${stepLabel(e.step)} failed: ${e.note}`,
   'operation-ended': (e) =>
     `${e.container}: ${e.operation} ${e[INTERNAL]?.statusLabel ?? e.status}: ${e.text}`,
-  reconciled: (e) => `${e.container}: ${e.text}`,
+  reconciled: (e) => `${e.container}: reconciled: ${e.text}`,
   brake: (e) => `${e.container === null ? '' : `${e.container}: `}${e.text}`,
 };
 

@@ -184,7 +184,7 @@ async function abortRehearsal(
     return new FailedError(`${why}; ${later}`, { cause: error });
   if (ended)
     operator.hears(
-      'Canceling the rehearsal and rolling back. Press Ctrl-C again to leave the rollback to the next run.',
+      'Cancelling the rehearsal and rolling back. Press Ctrl-C again to leave the rollback to the next run.',
     );
   try {
     const { problems, late } = await withCleanupSignal(

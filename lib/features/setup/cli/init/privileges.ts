@@ -144,7 +144,7 @@ async function confirmPlan(
   if (flags.dryRun || flags.yes) return;
   if (asker !== null) {
     if (!(await askYesNo(asker, 'Apply these changes?', true)))
-      throw new InputError('canceled; nothing was created or written');
+      throw new InputError('cancelled; nothing was created or written');
   } else if (extendsExistingAccess(plan))
     throw new InputError(
       `${plan.user} or one of its roles already exists, and would get more privileges; nothing was created`,
