@@ -73,7 +73,7 @@ test('init installs a working service that runs as a dedicated user', able, asyn
   assert.equal(code, 0, screen);
   assert.match(
     screen,
-    /\n4 of 4 guests are ready\. Automatic failover is off\.\nNo test restore has passed yet for .*drill --all`\.\nNo notification target is set.*\n(?!The guests are not monitored)/,
+    /\n4 of 4 guests are ready\. Automatic failover is off\.\nNo test restore has passed yet for .*\s+`proxwarden drill --all`\.\nNo notification target is set.*\n(?!The guests are not monitored)/,
   );
   for (const name of ['proxwarden.service', 'proxwarden.timer'])
     assert.ok(existsSync(at('etc', 'systemd', 'system', name)), screen);

@@ -51,7 +51,7 @@ for (const pve of [8, 9] as const)
     assert.match(screen, /done: would start in/);
     assert.match(
       screen,
-      /\n4 of 4 guests are ready\. Automatic failover is off\.\nNo test restore has passed yet for .*drill --all`\.\nNo notification target is set.*\nThe guests are not monitored yet\. This looks like a lab/,
+      /\n4 of 4 guests are ready\. Automatic failover is off\.\nNo test restore has passed yet for .*\s+`proxwarden drill --all`\.\nNo notification target is set.*\nThe guests are not monitored yet\. This looks like a lab/,
       screen,
     );
     const { clusters, guests } = loadInventory(at('new'), { env: {} });
