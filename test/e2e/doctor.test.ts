@@ -37,7 +37,7 @@ test('doctor checks the example cluster, and reports an unsafe or rejected token
   );
   assert.match(
     dies[0]?.text ?? '',
-    /pve1 would be fenced, and the backup of 4 h( 1 min)? ago \(([\d-]+ )?\d\d:\d\d\) would be restored on pve2/,
+    /pve1 would be fenced, and the backup from 4 h( 1 min)? ago \(([\d-]+ )?\d\d:\d\d\) would be restored on pve2/,
   );
   // The certificates were really read.
   assert.equal(report.subjects.filter((s) => s.kind === 'endpoint' && s.level === 'ok').length, 3);

@@ -10,5 +10,5 @@
 - expect vmid 201 on pve1
 - expect running app on pve1
 - expect running web on pve1
-- expect said /qm set 201 --usb0 host=10c4:ea60[^]*stop original/
+- expect said /qm set 201 --usb0 host=10c4:ea60[^]*stop source/
 - expect said /echo .lxc.cgroup2.devices.allow. c 188:. rwm. >> .etc.pve.nodes.pve1.lxc.101.conf/
