@@ -143,7 +143,7 @@ test('an interrupted restore continues, and the next run records its result', as
   assert.deepEqual([bench.pve.copies(), bench.pve.vmids()], [['pve1/101'], [101, 901]]);
 });
 
-test('a backup is canceled if it is interrupted before its request arrives', async (t) => {
+test('a backup is cancelled if it is interrupted before its request arrives', async (t) => {
   const bench = await looked(t);
   const { api } = bench;
   const controller = new AbortController();

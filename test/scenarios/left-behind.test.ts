@@ -10,7 +10,7 @@ import { WorldFile } from './harness/world.ts';
 
 const FOLDER = 'test/scenarios/drill-cut-off';
 
-test('an interrupted test restore is canceled if its node has left the cluster', async () => {
+test('an interrupted test restore is cancelled if its node has left the cluster', async () => {
   const world = WorldFile.parse(parse(readFileSync(`${FOLDER}/world.yaml`, 'utf8')));
   const stage = new Stage(world, { inventory: readFileSync(`${FOLDER}/inventory.yaml`, 'utf8') });
   const does = async (...steps: readonly string[]): Promise<void> => {

@@ -80,7 +80,7 @@ test('lists the newest first, and shows no downtime for running, failed or backu
   assert.match(historyDetail(rows[2] ?? rows[0] ?? assert.fail()).join('\n'), /running, not finished/);
 });
 
-test('a planned move is not an outage, and a canceled move has no destination', () => {
+test('a planned move is not an outage, and a cancelled move has no destination', () => {
   const draft = moved({ kind: 'failover' });
   const stop = { name: 'stop source', status: 'done', startedAt: T + 4 * MINUTE, endedAt: null } as const;
   const planned = moved({

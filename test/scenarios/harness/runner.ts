@@ -95,7 +95,7 @@ export class Runner {
 
   /** Settles like `promise`, but only when nothing blocks the runner, and never once it is dead. */
   alive<T>(promise: Promise<T>): Promise<T> {
-    // The promise rejects if the dead runner's request is canceled, and has no other handler.
+    // The promise rejects if the dead runner's request is cancelled, and has no other handler.
     if (this.dead) promise.catch(() => undefined);
     if (this.dead) return new Promise(() => undefined);
     return new Promise((resolve, reject) => {
