@@ -55,7 +55,10 @@ export function findOutdatedEntries(
     if (hasConfig(view, copy, original)) return [];
     const missed = nodesThatMissedFailover(record, state);
     if (online.every((node) => missed.includes(node))) return [{ container, copy, cause: 'missed' }];
-    return online.includes(copy.node) ? [{ container, copy, cause: 'lost' }] : [];
+    // A node that has just failed is still listed as online. Its config is then unread, not lost.
+    const isUnread =
+      !apiResponds(view, copy.node) && guestsAt(view, copy.vmid).some(({ node }) => node === copy.node);
+    return online.includes(copy.node) && !isUnread ? [{ container, copy, cause: 'lost' }] : [];
   });
 }
 

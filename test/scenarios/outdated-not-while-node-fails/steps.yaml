@@ -1,0 +1,13 @@
+- cron
+- run failover web --planned --to pve2
+- cron
+- run failback web
+- cron
+- wait 40s
+- kill pve1
+- run check-and-failover
+- expect not said /outdated|no config/
+- expect exit 3
+- cron 3
+- expect running web on pve2
+- expect answers web
