@@ -47,7 +47,9 @@ export const [advisedOnThree, advisedOnTwo] = onBothTopologies('boot-order-advis
     await cluster.untilTask(home, 'startall');
     const alert = () => proxwarden.notifications.find(({ title }) => title.includes(`power off ${home}`));
     await proxwarden.pollUntil('the alert is sent', alert, { seconds: 60 });
-    assert.match(alert()?.text ?? '', new RegExp(`Then power on ${others.join(' and ')}, .* ${home} last`));
+    const [, first = '', last] = /Then power on (.*?), wait .* (\S+) last\./.exec(alert()?.text ?? '') ?? [];
+    // A cluster lists its nodes in no fixed order.
+    assert.deepEqual([first.split(' and ').toSorted(), last], [others.toSorted(), home]);
   });
 
   await step('in the advised order no original starts', async () => {
