@@ -4,6 +4,8 @@ import * as z from 'zod';
 import { removeHoldCommand } from '../../lib/model/cluster/boot-hold.ts';
 import type { Context } from './sequence.ts';
 
+const Diagnosis = z.object({ findings: z.array(z.object({ id: z.string() })) });
+
 /** Installs the hold as a user does: through the root shell, or by pasting the printed command on each node. */
 export async function installHold({
   cluster,
@@ -23,9 +25,9 @@ export async function installHold({
   const { stdout } = await proxwarden.run('init --boot-hold');
   if (access === 'token')
     for (const node of nodes) await cluster.root(node, stdout.trim(), (lab) => lab.setBootHold(node, true));
-  const { stdout: findings } = await proxwarden.run('doctor', { exit: [0, 3] });
+  const { findings } = await proxwarden.json('doctor', Diagnosis, { exit: [0, 3] });
   assert.deepEqual(
-    findings.match(/boot-hold-(?:missing|unverified)/g) ?? [],
+    findings.map(({ id }) => id).filter((id) => id.startsWith('boot-hold-')),
     access === 'token' ? ['boot-hold-unverified'] : [],
   );
 }
