@@ -43,7 +43,7 @@ test('doctor checks the example cluster, and reports an unsafe or rejected token
   assert.equal(report.subjects.filter((s) => s.kind === 'endpoint' && s.level === 'ok').length, 3);
 
   const text = await stage.run('doctor', 'dns');
-  assert.match(text.stdout, /guest +dns/);
+  assert.match(text.stdout, /container +dns/);
   assert.doesNotMatch(text.stdout, /\bweb\b/);
 
   const audit = await stage.run('audit', 'web', 'db');
