@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { parse } from 'yaml';
 import * as z from 'zod';
 import { wrapLines } from '../../lib/tell/formats/wrap.ts';
+import { readInventory } from '../scenarios/harness/inventory.ts';
 import { plain } from '../scenarios/harness/programs.ts';
 import { Stage } from '../scenarios/harness/stage.ts';
 import { carryOut } from '../scenarios/harness/steps.ts';
@@ -29,7 +30,9 @@ interface OpenStage {
 /** A lab with the world and the inventory of this directory. */
 export function openStage(directory = FOLDER): OpenStage {
   const read = (name: string): string => readFileSync(join(directory, name), 'utf8');
-  const stage = new Stage(WorldFile.parse(parse(read('world.yaml'))), { inventory: read('inventory.yaml') });
+  const stage = new Stage(WorldFile.parse(parse(read('world.yaml'))), {
+    inventory: readInventory(directory),
+  });
   const shown: Shown[] = [];
   stage.program = (start) => {
     const words = start.argv.slice(0, start.argv.indexOf('--inventory'));

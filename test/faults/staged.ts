@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { parse } from 'yaml';
 import * as z from 'zod';
 import { openOperations } from '../../lib/state/operations.ts';
+import { readInventory } from '../scenarios/harness/inventory.ts';
 import { plain, type Program } from '../scenarios/harness/programs.ts';
 import { assertRecovers } from '../scenarios/harness/recovery.ts';
 import { Stage } from '../scenarios/harness/stage.ts';
@@ -99,7 +100,7 @@ export async function onStage<T>(
 ): Promise<T> {
   const folder = join('test', 'scenarios', story.folder);
   const read = (name: string): string => readFileSync(join(folder, name), 'utf8');
-  const inventory = read('inventory.yaml');
+  const inventory = readInventory(folder);
   // A fast disk changes only how often a task's progress is read.
   const world = { ...WorldFile.parse(parse(read('world.yaml'))), throughputMiB: 1000 };
   const stage = new Stage(world, {

@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
+import { readInventory } from '../scenarios/harness/inventory.ts';
 import { Stage } from '../scenarios/harness/stage.ts';
 import { carryOut } from '../scenarios/harness/steps.ts';
 import { WorldFile } from '../scenarios/harness/world.ts';
@@ -22,7 +23,7 @@ export interface StateSamples {
 /** Opens a scenario's world before its first step. One failure is enough there. */
 export function openWorld(scenario = SCENARIO): { stage: Stage; inventory: string } {
   const read = (name: string): string => readFileSync(join(scenario, name), 'utf8');
-  const inventory = read('inventory.yaml').replace('defaults:', 'defaults:\n  failureThreshold: 1');
+  const inventory = readInventory(scenario).replace('defaults:', 'defaults:\n  failureThreshold: 1');
   return { stage: new Stage(WorldFile.parse(parse(read('world.yaml'))), { inventory }), inventory };
 }
 

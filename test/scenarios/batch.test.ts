@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { parse } from 'yaml';
 import * as z from 'zod';
+import { readInventory } from './harness/inventory.ts';
 import { Stage } from './harness/stage.ts';
 import { carryOut } from './harness/steps.ts';
 import { WorldFile } from './harness/world.ts';
@@ -79,7 +80,7 @@ test('restores 25 of 40 guests by priority and within the limits, and reports th
   const world = WorldFile.parse(parse(read('world.yaml')));
   const slow = { ...world, containers: world.containers.map((c) => ({ ...c, diskMiB: 3000 })) };
   const limits = `failoversPerHour: 100, restoresPerNode: ${PER_NODE}, restoresPerStorage: ${PER_STORAGE}`;
-  const inventory = read('inventory.yaml').replace('failoversPerHour: 100', limits);
+  const inventory = readInventory(FOLDER).replace('failoversPerHour: 100', limits);
   assert.ok(inventory.includes(limits));
   const stage = new Stage(slow, { inventory });
   try {

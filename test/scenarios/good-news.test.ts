@@ -8,6 +8,7 @@ import { failoverCost } from '../../lib/decide/times/cost.ts';
 import { readDays } from '../../lib/state/availability.ts';
 import { readEvents } from '../../lib/state/events.ts';
 import { openOperations } from '../../lib/state/operations.ts';
+import { readInventory } from './harness/inventory.ts';
 import { Stage } from './harness/stage.ts';
 import { carryOut } from './harness/steps.ts';
 import { WorldFile } from './harness/world.ts';
@@ -16,7 +17,9 @@ import { WorldFile } from './harness/world.ts';
 async function play(t: TestContext, steps: readonly string[]): Promise<Stage> {
   const read = (name: string): string =>
     readFileSync(join('test/scenarios/answers-before-its-backup', name), 'utf8');
-  const stage = new Stage(WorldFile.parse(parse(read('world.yaml'))), { inventory: read('inventory.yaml') });
+  const stage = new Stage(WorldFile.parse(parse(read('world.yaml'))), {
+    inventory: readInventory('test/scenarios/answers-before-its-backup'),
+  });
   t.after(() => stage.close());
   for (const step of steps) await carryOut(stage, step);
   return stage;

@@ -4,6 +4,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { parse } from 'yaml';
+import { readInventory } from './harness/inventory.ts';
 import { Stage } from './harness/stage.ts';
 import { carryOut } from './harness/steps.ts';
 import { WorldFile } from './harness/world.ts';
@@ -12,7 +13,7 @@ const FOLDER = 'test/scenarios/drill-cut-off';
 
 test('an interrupted test restore is cancelled if its node has left the cluster', async () => {
   const world = WorldFile.parse(parse(readFileSync(`${FOLDER}/world.yaml`, 'utf8')));
-  const stage = new Stage(world, { inventory: readFileSync(`${FOLDER}/inventory.yaml`, 'utf8') });
+  const stage = new Stage(world, { inventory: readInventory(FOLDER) });
   const does = async (...steps: readonly string[]): Promise<void> => {
     for (const step of steps) {
       await carryOut(stage, step);

@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { parse } from 'yaml';
 import * as z from 'zod';
+import { readInventory } from './harness/inventory.ts';
 import { Stage } from './harness/stage.ts';
 import { carryOut } from './harness/steps.ts';
 import { inWorker, serve, Workers } from './harness/workers.ts';
@@ -83,7 +84,7 @@ const Told = z.array(z.string());
 async function tell(story: Story, { call, how }: Task): Promise<z.infer<typeof Told>> {
   const folder = join('test', 'scenarios', story.folder);
   const read = (name: string): string => readFileSync(join(folder, name), 'utf8');
-  const inventory = read('inventory.yaml').replace('defaults:', 'defaults:\n  failureThreshold: 1');
+  const inventory = readInventory(folder).replace('defaults:', 'defaults:\n  failureThreshold: 1');
   const stage = new Stage(WorldFile.parse(parse(read('world.yaml'))), { inventory });
   const step = async (text: string): Promise<void> => {
     await carryOut(stage, text);

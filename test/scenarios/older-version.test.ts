@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { parse } from 'yaml';
+import { readInventory } from './harness/inventory.ts';
 import { Stage } from './harness/stage.ts';
 import { carryOut } from './harness/steps.ts';
 import { WorldFile } from './harness/world.ts';
@@ -11,7 +12,7 @@ const FOLDER = 'test/scenarios/good-backup-by-hand';
 
 test('a backup from before an outage does not stay protected when an older version has written the state', async () => {
   const world = WorldFile.parse(parse(readFileSync(`${FOLDER}/world.yaml`, 'utf8')));
-  const stage = new Stage(world, { inventory: readFileSync(`${FOLDER}/inventory.yaml`, 'utf8') });
+  const stage = new Stage(world, { inventory: readInventory(FOLDER) });
   const does = async (...steps: readonly string[]): Promise<void> => {
     for (const step of steps) {
       await carryOut(stage, step);

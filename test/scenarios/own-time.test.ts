@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { parse } from 'yaml';
 import { openOperations } from '../../lib/state/operations.ts';
+import { readInventory } from './harness/inventory.ts';
 import { Stage } from './harness/stage.ts';
 import { carryOut } from './harness/steps.ts';
 import { WorldFile } from './harness/world.ts';
@@ -17,7 +18,7 @@ const GOAL_MS = 5_000;
 async function play(scenario: string, steps: readonly string[], work: (stage: Stage) => Promise<void>) {
   const read = (name: string): string => readFileSync(join('test/scenarios', scenario, name), 'utf8');
   const stage = new Stage(WorldFile.parse(parse(read('world.yaml')) ?? {}), {
-    inventory: read('inventory.yaml'),
+    inventory: readInventory(join('test/scenarios', scenario)),
   });
   try {
     for (const step of steps) await carryOut(stage, step);

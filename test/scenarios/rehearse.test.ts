@@ -10,6 +10,7 @@ import { isDrillVmid } from '../../lib/model/copies/drill.ts';
 import { openOperations } from '../../lib/state/operations.ts';
 import { count } from '../contract/count.ts';
 import { guards } from '../faults/end.ts';
+import { readInventory } from './harness/inventory.ts';
 import { Stage } from './harness/stage.ts';
 import { carryOut } from './harness/steps.ts';
 import { WorldFile } from './harness/world.ts';
@@ -46,7 +47,7 @@ async function play({
   const folder = `test/scenarios/${story}`;
   const given = WorldFile.parse(parse(readFileSync(`${folder}/world.yaml`, 'utf8')));
   const world = throughputMiB === undefined ? given : { ...given, throughputMiB };
-  const stage = new Stage(world, { inventory: readFileSync(`${folder}/inventory.yaml`, 'utf8') });
+  const stage = new Stage(world, { inventory: readInventory(folder) });
   const does = async (...steps: readonly string[]): Promise<void> => {
     for (const step of steps) {
       await carryOut(stage, step);
@@ -122,7 +123,7 @@ test('a root shell or an operator removes the lock after a rehearsal is killed d
 
 test('a rehearsal does not power off a node during a restore on it', async () => {
   const world = { ...WorldFile.parse(parse(readFileSync(`${FOLDER}/world.yaml`, 'utf8'))), throughputMiB: 1 };
-  const stage = new Stage(world, { inventory: readFileSync(`${FOLDER}/inventory.yaml`, 'utf8') });
+  const stage = new Stage(world, { inventory: readInventory(FOLDER) });
   try {
     for (const step of [
       'cron',
@@ -152,7 +153,7 @@ async function refused(
 ): Promise<string> {
   const folder = 'test/scenarios/vm-rehearse-own-machine';
   const world = WorldFile.parse(parse(readFileSync(`${folder}/world.yaml`, 'utf8')));
-  const inventory = edit(readFileSync(`${folder}/inventory.yaml`, 'utf8'));
+  const inventory = edit(readInventory(folder));
   const stage = new Stage({ ...world, ...more }, { inventory });
   try {
     prepare?.(stage);
@@ -195,7 +196,7 @@ test('a rehearsal is refused if the inventory protects no guest', async () => {
 
 test('Ctrl-C restarts a stopped guest at once, even one that was moved before', async () => {
   const world = WorldFile.parse(parse(readFileSync(`${FOLDER}/world.yaml`, 'utf8')));
-  const stage = new Stage(world, { inventory: readFileSync(`${FOLDER}/inventory.yaml`, 'utf8') });
+  const stage = new Stage(world, { inventory: readInventory(FOLDER) });
   try {
     for (const step of ['cron', 'run failover web --planned --yes', 'cron', 'answer pve2'])
       await carryOut(stage, step);

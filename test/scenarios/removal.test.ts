@@ -7,6 +7,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { parse } from 'yaml';
 import * as z from 'zod';
+import { readInventory } from './harness/inventory.ts';
 import { Stage } from './harness/stage.ts';
 import { carryOut } from './harness/steps.ts';
 import { WorldFile } from './harness/world.ts';
@@ -141,7 +142,7 @@ const TROUBLES: Readonly<Record<string, readonly [Trouble, ...(keyof typeof PURP
 function stageFor({ entry }: Partial<Purpose>, isProtected = false): Stage {
   const world = WorldFile.parse(parse(readFileSync(`${FOLDER}/world.yaml`, 'utf8')));
   if (isProtected) for (const { config } of world.containers) config['protection'] = '1';
-  const inventory = readFileSync(`${FOLDER}/inventory.yaml`, 'utf8');
+  const inventory = readInventory(FOLDER);
   const stage = new Stage(world, {
     inventory: entry === undefined ? inventory : inventory.replace('    vmid: 101\n', `$&    ${entry}\n`),
   });

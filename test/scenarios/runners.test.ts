@@ -10,6 +10,7 @@ import { after, test } from 'node:test';
 import { parse } from 'yaml';
 import * as z from 'zod';
 import { count } from '../contract/count.ts';
+import { readInventory } from './harness/inventory.ts';
 import { Stage } from './harness/stage.ts';
 import { carryOut } from './harness/steps.ts';
 import { inWorker, serve, Workers } from './harness/workers.ts';
@@ -43,7 +44,7 @@ const Made = z.object({ writes: z.number(), calls: z.number() });
 async function tell({ fate, ...doom }: Task): Promise<z.infer<typeof Made>> {
   const read = (name: string): string => readFileSync(join(FOLDER, name), 'utf8');
   const world = WorldFile.parse(parse(read('world.yaml').replace(/diskMiB: \d+/, 'diskMiB: 100')));
-  const stage = new Stage(world, { inventory: read('inventory.yaml') });
+  const stage = new Stage(world, { inventory: readInventory(FOLDER) });
   const step = async (text: string): Promise<void> => {
     await carryOut(stage, text);
     await stage.run(stage.settled());

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import * as z from 'zod';
 import { parse, stringify } from 'yaml';
+import { readInventory } from './harness/inventory.ts';
 import { Recordings } from './harness/recording.ts';
 import { Stage } from './harness/stage.ts';
 import { here } from './harness/programs.ts';
@@ -97,7 +98,7 @@ async function typed({ scenario, text }: Advice): Promise<string> {
   const folder = join(ROOT, scenario);
   const read = (name: string): string => readFileSync(join(folder, name), 'utf8');
   const stage = new Stage(WorldFile.parse(parse(read('world.yaml')) ?? {}), {
-    inventory: read('inventory.yaml'),
+    inventory: readInventory(folder),
     scenario: folder,
   });
   let real: string | undefined;

@@ -6,6 +6,7 @@ import * as z from 'zod';
 import { labDispatcher } from '../../../lib/lab/dispatcher.ts';
 import type { LabRequest } from '../../../lib/lab/types.ts';
 import type { Runtime } from '../../../lib/model/runtime.ts';
+import { readInventory } from '../../scenarios/harness/inventory.ts';
 import { here, type Start } from '../../scenarios/harness/programs.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
@@ -59,7 +60,7 @@ export async function keysOfScenario(name: string, steps?: readonly string[]): P
   const scenario = join('test', 'scenarios', name);
   const read = (file: string): string => readFileSync(join(scenario, file), 'utf8');
   const world = WorldFile.parse(parse(read('world.yaml')) ?? {});
-  const inventory = read('inventory.yaml');
+  const inventory = readInventory(scenario);
   const stage = new Stage(world, {
     inventory: /^notify:/m.test(inventory) ? inventory : NOTIFY + inventory,
     scenario,

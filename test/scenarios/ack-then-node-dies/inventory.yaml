@@ -12,7 +12,4 @@ defaults:
   backup: { storage: nas }
   failover: { auto: true, restoreStorage: local, proof: offline-accepted, cooldown: 0s }
 containers:
-  web:
-    vmid: 101
-    nodes: [pve2, pve3]
-    checks: [http: 'http://10.0.0.101/']
+  web: $web

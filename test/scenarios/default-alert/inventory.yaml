@@ -1,10 +1,5 @@
 cluster: home
-api:
-  endpoints:
-    - https://10.0.0.11:8006
-    - https://10.0.0.12:8006
-    - https://10.0.0.13:8006
-  token: env:PROXWARDEN_TOKEN
+api: $three-nodes
 notify:
   to:
     - email:
@@ -21,10 +16,7 @@ defaults:
   backup: { storage: nas }
   failover: { restoreStorage: local }
 containers:
-  web:
-    vmid: 101
-    nodes: [pve2, pve3]
-    checks: [http: 'http://10.0.0.101/']
+  web: $web
 
   db:
     vmid: 102

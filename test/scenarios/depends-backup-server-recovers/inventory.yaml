@@ -1,27 +1,7 @@
 cluster: home
-api:
-  endpoints:
-    - https://10.0.0.11:8006
-    - https://10.0.0.12:8006
-    - https://10.0.0.13:8006
-  token: env:PROXWARDEN_TOKEN
+api: $three-nodes
 canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
-nodes:
-  pve1:
-    fence:
-      - http:
-          off: { url: 'http://10.0.0.8/plug/pve1/relay?turn=off' }
-          status: { url: 'http://10.0.0.8/plug/pve1/relay', field: ison, off: false }
-  pve2:
-    fence:
-      - http:
-          off: { url: 'http://10.0.0.8/plug/pve2/relay?turn=off' }
-          status: { url: 'http://10.0.0.8/plug/pve2/relay', field: ison, off: false }
-  pve3:
-    fence:
-      - http:
-          off: { url: 'http://10.0.0.8/plug/pve3/relay?turn=off' }
-          status: { url: 'http://10.0.0.8/plug/pve3/relay', field: ison, off: false }
+nodes: $plugs
 defaults:
   backup: { storage: pbs }
   failover: { auto: true, restoreStorage: local }

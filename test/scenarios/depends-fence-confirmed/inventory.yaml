@@ -1,10 +1,5 @@
 cluster: home
-api:
-  endpoints:
-    - https://10.0.0.11:8006
-    - https://10.0.0.12:8006
-    - https://10.0.0.13:8006
-  token: env:PROXWARDEN_TOKEN
+api: $three-nodes
 canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
 nodes:
   pve1:
@@ -23,9 +18,7 @@ nodes:
       - http:
           off: { url: 'http://10.0.0.102:8123/plug/pve3/relay?turn=off' }
           status: { url: 'http://10.0.0.102:8123/plug/pve3/relay', field: ison, off: false }
-defaults:
-  backup: { storage: nas }
-  failover: { auto: true, restoreStorage: local }
+defaults: $automatic
 containers:
   web:
     vmid: 101

@@ -8,9 +8,7 @@ api:
     - https://10.0.0.15:8006
   token: env:PROXWARDEN_TOKEN
 canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
-defaults:
-  backup: { storage: nas }
-  failover: { auto: true, restoreStorage: local }
+defaults: $automatic
 containers:
   web:
     vmid: 101
@@ -18,7 +16,4 @@ containers:
     checks: [http: 'http://10.0.0.101/']
     failover: { proof: offline-accepted }
 
-  db:
-    vmid: 102
-    nodes: [pve1, pve3]
-    checks: [tcp: '10.0.0.102:5432']
+  db: $db

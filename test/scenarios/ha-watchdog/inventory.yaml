@@ -1,22 +1,12 @@
 cluster: home
-api:
-  endpoints:
-    - https://10.0.0.11:8006
-    - https://10.0.0.12:8006
-    - https://10.0.0.13:8006
-  token: env:PROXWARDEN_TOKEN
+api: $three-nodes
 canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
 nodes:
   pve1: { fence: [ha-watchdog] }
   pve3: { fence: [ha-watchdog] }
-defaults:
-  backup: { storage: nas }
-  failover: { auto: true, restoreStorage: local }
+defaults: $automatic
 containers:
-  web:
-    vmid: 101
-    nodes: [pve2, pve3]
-    checks: [http: 'http://10.0.0.101/']
+  web: $web
 
   db:
     vmid: 102

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { parse } from 'yaml';
+import { readInventory } from './inventory.ts';
 import { Stage } from './stage.ts';
 import { carryOut } from './steps.ts';
 import { WorldFile } from './world.ts';
@@ -22,7 +23,7 @@ export async function play(folder: string): Promise<Played> {
   const read = (name: string): string => readFileSync(join(folder, name), 'utf8');
   const world = WorldFile.parse(parse(read('world.yaml')) ?? {});
   const steps = Steps.parse(parse(read('steps.yaml')));
-  const stage = new Stage(world, { inventory: read('inventory.yaml'), scenario: folder });
+  const stage = new Stage(world, { inventory: readInventory(folder), scenario: folder });
   let now = '';
   try {
     for (const step of steps) {

@@ -1,7 +1,8 @@
 /** The steps of a scenario: short sentences, one per line of steps.yaml, and their actions. */
-import { readFileSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseDuration } from '../../../lib/util/units.ts';
+import { readInventory } from './inventory.ts';
 import {
   admin,
   attached,
@@ -256,7 +257,7 @@ function skew(stage: Stage, sign = '', by = ''): void {
 }
 
 function inventory(stage: Stage, file: string): void {
-  stage.inventory(readFileSync(join(stage.scenario, file), 'utf8'));
+  stage.inventory(readInventory(stage.scenario, file));
 }
 
 function doom(stage: Stage, count = '', what = ''): void {

@@ -4,30 +4,10 @@ api:
   token: env:PROXWARDEN_TOKEN
 canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
 nodes:
-  pve1:
-    fence:
-      - http:
-          off: { url: 'http://10.0.0.8/plug/pve1/relay?turn=off' }
-          on: { url: 'http://10.0.0.8/plug/pve1/relay?turn=on' }
-          status: { url: 'http://10.0.0.8/plug/pve1/relay', field: ison, off: false }
-      - manual
-  pve2:
-    fence:
-      - http:
-          off: { url: 'http://10.0.0.8/plug/pve2/relay?turn=off' }
-          on: { url: 'http://10.0.0.8/plug/pve2/relay?turn=on' }
-          status: { url: 'http://10.0.0.8/plug/pve2/relay', field: ison, off: false }
-      - manual
-  pve3:
-    fence:
-      - http:
-          off: { url: 'http://10.0.0.8/plug/pve3/relay?turn=off' }
-          on: { url: 'http://10.0.0.8/plug/pve3/relay?turn=on' }
-          status: { url: 'http://10.0.0.8/plug/pve3/relay', field: ison, off: false }
-      - manual
-defaults:
-  backup: { storage: nas }
-  failover: { auto: true, restoreStorage: local }
+  pve1: $plug-with-on-or-manual
+  pve2: $plug-with-on-or-manual
+  pve3: $plug-with-on-or-manual
+defaults: $automatic
 containers:
   app:
     vmid: 201

@@ -7,11 +7,6 @@ nodes:
   pve1: { fence: [manual] }
   pve2: { fence: [manual] }
   pve3: { fence: [manual] }
-defaults:
-  backup: { storage: nas }
-  failover: { auto: true, restoreStorage: local }
+defaults: $automatic
 containers:
-  web:
-    vmid: 101
-    nodes: [pve2, pve3]
-    checks: [http: 'http://10.0.0.101/']
+  web: $web

@@ -9,34 +9,12 @@ api:
   token: env:PROXWARDEN_TOKEN
 canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
 nodes:
-  pve1:
-    fence:
-      - http:
-          off: { url: 'http://10.0.0.8/plug/pve1/relay?turn=off' }
-          status: { url: 'http://10.0.0.8/plug/pve1/relay', field: ison, off: false }
-  pve2:
-    fence:
-      - http:
-          off: { url: 'http://10.0.0.8/plug/pve2/relay?turn=off' }
-          status: { url: 'http://10.0.0.8/plug/pve2/relay', field: ison, off: false }
-  pve3:
-    fence:
-      - http:
-          off: { url: 'http://10.0.0.8/plug/pve3/relay?turn=off' }
-          status: { url: 'http://10.0.0.8/plug/pve3/relay', field: ison, off: false }
-  pve4:
-    fence:
-      - http:
-          off: { url: 'http://10.0.0.8/plug/pve4/relay?turn=off' }
-          status: { url: 'http://10.0.0.8/plug/pve4/relay', field: ison, off: false }
-  pve5:
-    fence:
-      - http:
-          off: { url: 'http://10.0.0.8/plug/pve5/relay?turn=off' }
-          status: { url: 'http://10.0.0.8/plug/pve5/relay', field: ison, off: false }
-defaults:
-  backup: { storage: nas }
-  failover: { auto: true, restoreStorage: local }
+  pve1: $plug
+  pve2: $plug
+  pve3: $plug
+  pve4: $plug
+  pve5: $plug
+defaults: $automatic
 keepApart: { dns: [dns1, dns2, dns3] }
 containers:
   dns1:

@@ -9,41 +9,16 @@ api:
   token: env:PROXWARDEN_TOKEN
 canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
 nodes:
-  pve1:
-    fence:
-      - http:
-          off: { url: 'http://10.0.0.8/plug/pve1/relay?turn=off' }
-          status: { url: 'http://10.0.0.8/plug/pve1/relay', field: ison, off: false }
-  pve2:
-    fence:
-      - http:
-          off: { url: 'http://10.0.0.8/plug/pve2/relay?turn=off' }
-          status: { url: 'http://10.0.0.8/plug/pve2/relay', field: ison, off: false }
-  pve3:
-    fence:
-      - http:
-          off: { url: 'http://10.0.0.8/plug/pve3/relay?turn=off' }
-          status: { url: 'http://10.0.0.8/plug/pve3/relay', field: ison, off: false }
-  pve4:
-    fence:
-      - http:
-          off: { url: 'http://10.0.0.8/plug/pve4/relay?turn=off' }
-          status: { url: 'http://10.0.0.8/plug/pve4/relay', field: ison, off: false }
-  pve5:
-    fence:
-      - http:
-          off: { url: 'http://10.0.0.8/plug/pve5/relay?turn=off' }
-          status: { url: 'http://10.0.0.8/plug/pve5/relay', field: ison, off: false }
-defaults:
-  backup: { storage: nas }
-  failover: { auto: true, restoreStorage: local }
+  pve1: $plug
+  pve2: $plug
+  pve3: $plug
+  pve4: $plug
+  pve5: $plug
+defaults: $automatic
 containers:
   web:
     vmid: 101
     nodes: [pve2]
     checks: [http: 'http://10.0.0.101/']
 
-  db:
-    vmid: 102
-    nodes: [pve1, pve3]
-    checks: [tcp: '10.0.0.102:5432']
+  db: $db

@@ -1,10 +1,5 @@
 cluster: home
-api:
-  endpoints:
-    - https://10.0.0.11:8006
-    - https://10.0.0.12:8006
-    - https://10.0.0.13:8006
-  token: env:PROXWARDEN_TOKEN
+api: $three-nodes
 shell: { ssh: { user: root } }
 canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
 nodes:
@@ -18,7 +13,4 @@ containers:
     nodes: [pve2, pve3, pve1]
     checks: [http: 'http://10.0.0.101/']
 
-  db:
-    vmid: 102
-    nodes: [pve1, pve3]
-    checks: [tcp: '10.0.0.102:5432']
+  db: $db

@@ -3,16 +3,8 @@ cluster: attic
 api: { endpoints: ['https://10.0.0.11:8006'], token: env:PROXWARDEN_TOKEN }
 canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
 nodes:
-  pve1:
-    fence:
-      - http:
-          off: { url: 'http://10.0.0.8/plug/pve1/relay?turn=off' }
-          on: { url: 'http://10.0.0.8/plug/pve1/relay?turn=on' }
-          status: { url: 'http://10.0.0.8/plug/pve1/relay', field: ison, off: false }
-      - manual
-defaults:
-  backup: { storage: nas }
-  failover: { auto: true, restoreStorage: local }
+  pve1: $plug-with-on-or-manual
+defaults: $automatic
 guests:
   web:
     vmid: 101
@@ -22,16 +14,8 @@ guests:
 cluster: cellar
 api: { endpoints: ['https://10.0.1.11:8006'], token: env:PROXWARDEN_TOKEN }
 nodes:
-  pve2:
-    fence:
-      - http:
-          off: { url: 'http://10.0.0.8/plug/pve2/relay?turn=off' }
-          on: { url: 'http://10.0.0.8/plug/pve2/relay?turn=on' }
-          status: { url: 'http://10.0.0.8/plug/pve2/relay', field: ison, off: false }
-      - manual
-defaults:
-  backup: { storage: nas }
-  failover: { auto: true, restoreStorage: local }
+  pve2: $plug-with-on-or-manual
+defaults: $automatic
 guests:
   db:
     vmid: 102

@@ -3,12 +3,7 @@ api: { endpoints: ['https://10.0.0.11:8006'], token: env:PROXWARDEN_TOKEN }
 pair: { nodes: [attic, cellar], acceptRisk: unseen-power-on, plugsRestoreLastState: true }
 canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
 nodes:
-  pve1:
-    fence:
-      - http:
-          off: { url: 'http://10.0.0.8/plug/pve1/relay?turn=off' }
-          on: { url: 'http://10.0.0.8/plug/pve1/relay?turn=on' }
-          status: { url: 'http://10.0.0.8/plug/pve1/relay', field: ison, off: false }
+  pve1: $plug-with-on
 defaults:
   backup: { storage: nas, storageIn: { cellar: backups } }
   failover: { auto: true, restoreStorage: local, restoreStorageIn: { cellar: tank } }
@@ -21,12 +16,7 @@ containers:
 cluster: cellar
 api: { endpoints: ['https://10.0.1.11:8006'], token: env:PROXWARDEN_TOKEN }
 nodes:
-  pve2:
-    fence:
-      - http:
-          off: { url: 'http://10.0.0.8/plug/pve2/relay?turn=off' }
-          on: { url: 'http://10.0.0.8/plug/pve2/relay?turn=on' }
-          status: { url: 'http://10.0.0.8/plug/pve2/relay', field: ison, off: false }
+  pve2: $plug-with-on
 defaults:
   backup: { storage: backups, storageIn: { attic: nas } }
   failover: { auto: true, restoreStorage: tank, restoreStorageIn: { attic: local } }

@@ -2,11 +2,7 @@ cluster: attic
 api: { endpoints: ['https://10.0.0.11:8006'], token: env:PROXWARDEN_TOKEN }
 canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
 nodes:
-  pve1:
-    fence:
-      - http:
-          off: { url: 'http://10.0.0.8/plug/pve1/relay?turn=off' }
-          status: { url: 'http://10.0.0.8/plug/pve1/relay', field: ison, off: false }
+  pve1: $plug
 defaults:
   backup: { storage: nas, storageIn: { cellar: backups } }
   failover: { auto: true, autostart: proxwarden, restoreStorage: local, restoreStorageIn: { cellar: tank } }

@@ -4,19 +4,9 @@ api:
   token: env:PROXWARDEN_TOKEN
 canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
 nodes:
-  pve1:
-    fence:
-      - http:
-          off: { url: 'http://10.0.0.8/plug/pve1/relay?turn=off' }
-          status: { url: 'http://10.0.0.8/plug/pve1/relay', field: ison, off: false }
-  pve2:
-    fence:
-      - http:
-          off: { url: 'http://10.0.0.8/plug/pve2/relay?turn=off' }
-          status: { url: 'http://10.0.0.8/plug/pve2/relay', field: ison, off: false }
-defaults:
-  backup: { storage: nas }
-  failover: { auto: true, restoreStorage: local }
+  pve1: $plug
+  pve2: $plug
+defaults: $automatic
 limits: { failoversPerRun: 3, failoversPerHour: 6 }
 containers:
   app: { vmid: 101, nodes: [pve2, pve3], checks: [http: 'http://10.0.0.101/'] }

@@ -39,14 +39,9 @@ nodes:
           off: { url: 'http://10.0.0.8/plug/pve5/relay?turn=off' }
           status: { url: 'http://10.0.0.8/plug/pve5/relay', field: ison, off: false }
       - manual
-defaults:
-  backup: { storage: nas }
-  failover: { auto: true, restoreStorage: local }
+defaults: $automatic
 containers:
-  web:
-    vmid: 101
-    nodes: [pve2, pve3]
-    checks: [http: 'http://10.0.0.101/']
+  web: $web
 
   db:
     vmid: 102

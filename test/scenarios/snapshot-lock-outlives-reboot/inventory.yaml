@@ -5,11 +5,7 @@ api:
 shell: { ssh: { user: root } }
 canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
 nodes:
-  pve1:
-    fence:
-      - http:
-          off: { url: 'http://10.0.0.8/plug/pve1/relay?turn=off' }
-          status: { url: 'http://10.0.0.8/plug/pve1/relay', field: ison, off: false }
+  pve1: $plug
 defaults:
   nodes: [pve2, pve3]
   backup: { storage: nas }

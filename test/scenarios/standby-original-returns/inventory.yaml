@@ -1,14 +1,7 @@
 cluster: home
-api:
-  endpoints:
-    - https://10.0.0.11:8006
-    - https://10.0.0.12:8006
-    - https://10.0.0.13:8006
-  token: env:PROXWARDEN_TOKEN
+api: $three-nodes
 canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
-defaults:
-  backup: { storage: nas }
-  failover: { auto: true, restoreStorage: local }
+defaults: $automatic
 containers:
   web:
     vmid: 101
@@ -17,7 +10,4 @@ containers:
     failover: { proof: offline-accepted, returnRisk: accepted }
     checks: [http: 'http://10.0.0.101/']
 
-  db:
-    vmid: 102
-    nodes: [pve1, pve3]
-    checks: [tcp: '10.0.0.102:5432']
+  db: $db

@@ -1,9 +1,5 @@
 cluster: home
-api:
-  endpoints:
-    - https://10.0.0.11:8006
-    - https://10.0.0.12:8006
-  token: env:PROXWARDEN_TOKEN
+api: $two-nodes
 shell: { ssh: { user: root } }
 lowerVotes: after-fence
 canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
@@ -14,14 +10,8 @@ nodes:
           off: { url: 'http://10.0.0.8/plug/pve1/relay?turn=off' }
           status: { url: 'http://10.0.0.8/plug/pve1/relay', field: ison, off: false }
       - manual
-  pve2:
-    fence:
-      - http:
-          off: { url: 'http://10.0.0.8/plug/pve2/relay?turn=off' }
-          status: { url: 'http://10.0.0.8/plug/pve2/relay', field: ison, off: false }
-defaults:
-  backup: { storage: nas }
-  failover: { auto: true, restoreStorage: local }
+  pve2: $plug
+defaults: $automatic
 containers:
   web:
     vmid: 101

@@ -1,37 +1,12 @@
 cluster: home
-api:
-  endpoints:
-    - https://10.0.0.11:8006
-    - https://10.0.0.12:8006
-    - https://10.0.0.13:8006
-  token: env:PROXWARDEN_TOKEN
+api: $three-nodes
 canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
-nodes:
-  pve1:
-    fence:
-      - http:
-          off: { url: 'http://10.0.0.8/plug/pve1/relay?turn=off' }
-          status: { url: 'http://10.0.0.8/plug/pve1/relay', field: ison, off: false }
-  pve2:
-    fence:
-      - http:
-          off: { url: 'http://10.0.0.8/plug/pve2/relay?turn=off' }
-          status: { url: 'http://10.0.0.8/plug/pve2/relay', field: ison, off: false }
-  pve3:
-    fence:
-      - http:
-          off: { url: 'http://10.0.0.8/plug/pve3/relay?turn=off' }
-          status: { url: 'http://10.0.0.8/plug/pve3/relay', field: ison, off: false }
-defaults:
-  backup: { storage: nas }
-  failover: { auto: true, restoreStorage: local }
+nodes: $plugs
+defaults: $automatic
 containers:
   desk:
     vmid: 201
     nodes: [pve2, pve3]
     checks: [agent: ping]
 
-  db:
-    vmid: 102
-    nodes: [pve1, pve3]
-    checks: [tcp: '10.0.0.102:5432']
+  db: $db

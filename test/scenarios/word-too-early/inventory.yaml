@@ -14,16 +14,5 @@ nodes:
   pve3: { fence: [manual] }
   pve4: { fence: [manual] }
   pve5: { fence: [manual] }
-defaults:
-  backup: { storage: nas }
-  failover: { auto: true, restoreStorage: local }
-containers:
-  web:
-    vmid: 101
-    nodes: [pve2, pve3]
-    checks: [http: 'http://10.0.0.101/']
-
-  db:
-    vmid: 102
-    nodes: [pve1, pve3]
-    checks: [tcp: '10.0.0.102:5432']
+defaults: $automatic
+containers: $web-and-db
