@@ -3,7 +3,9 @@
  */
 import { FailedError } from '../util/errors.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
-import type { GuestProbe } from '../model/inventory/probe.ts';
+import { guestsAt } from '../model/cluster/guest-lookup.ts';
+import type { ClusterView } from '../model/cluster/observation.ts';
+import type { GuestProbe, ProbeSpec } from '../model/inventory/probe.ts';
 import type { Runtime } from '../model/runtime.ts';
 import type { State } from '../model/state/state.ts';
 import type { PveApi } from '../pve/api.ts';
@@ -20,6 +22,25 @@ interface GuestProbeDeps {
   readonly apis: ReadonlyMap<string, GuestProbeApi>;
   readonly guests: Readonly<Record<string, Pick<ProtectedGuest, 'cluster' | 'vmid'>>>;
   readonly state: { readonly read: () => Pick<State, 'containers'> };
+}
+
+/**
+ * Names the copy that a check through the API is about, from what a poll has read anyway. Otherwise each such check
+ * would read the whole state, and in a first run the cluster's list too.
+ */
+export async function withCopy(
+  spec: ProbeSpec,
+  known: { readonly inventory: Pick<GuestProbeDeps, 'guests'>; readonly state: Pick<State, 'containers'> },
+  views: Promise<readonly ClusterView[]>,
+): Promise<ProbeSpec> {
+  if (!('container' in spec)) return spec;
+  const current = known.state.containers[spec.container]?.current ?? null;
+  if (current !== null) return { ...spec, at: current };
+  const guest = known.inventory.guests[spec.container];
+  const view = (await views).find(({ cluster }) => cluster === guest?.cluster);
+  if (guest === undefined || view === undefined) return spec;
+  const [listed] = guestsAt(view, guest.vmid);
+  return listed === undefined ? spec : { ...spec, at: { ...listed, cluster: view.cluster } };
 }
 
 export function withGuestProbes(runtime: Runtime, { apis, guests, state }: GuestProbeDeps): Runtime {

@@ -21,6 +21,7 @@ import { clusterView, type ViewDeps } from './view.ts';
 import { planDetailReads, readDetails, unresponsiveNodesOf } from './detail-reads.ts';
 import type { ObserveInput } from './input.ts';
 import { confirmOutdated, suspectOutdated } from './outdated.ts';
+import { withCopy } from './guest-probes.ts';
 import { withPairView } from './pair.ts';
 
 /** If a poll took longer than this (slow checks, plugs, archives), the cluster is read again at its end. */
@@ -202,7 +203,7 @@ async function runChecks(
         const on = failedNodes.get(key);
         return on === undefined
           ? runtime.probe(spec, inner)
-          : probeUnlessNodeFailed(spec, { runtime, signal: inner, dead: on });
+          : probeUnlessNodeFailed(await withCopy(spec, input, views), { runtime, signal: inner, dead: on });
       }
       return probeWithTimeoutCache(spec, key, { runtime, signal: inner, silences });
     },

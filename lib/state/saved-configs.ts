@@ -4,7 +4,7 @@
  * they would be lost together with the configs.
  */
 import { existsSync, readdirSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { createDirectory } from '../util/directory.ts';
 import { fileFailure, readText, writeDurable } from './durable.ts';
 import type { StateStore } from './store.ts';
@@ -24,6 +24,17 @@ export function savedConfig(store: Store, guest: string, epoch: number): string 
 /** Proxmox's digest of the config that was saved; null: none was. Throws StateError. */
 export function savedDigest(store: Store, guest: string, epoch: number): string | null {
   return readText(pathOf(store, guest, epoch, 'digest'));
+}
+
+/** Tells whether a copy's config has been saved, from one listing for all guests. Throws StateError. */
+export function savedConfigTest(store: Store): (guest: string, epoch: number) => boolean {
+  const directory = join(store.local, 'configs');
+  try {
+    const files = new Set(existsSync(directory) ? readdirSync(directory) : []);
+    return (guest, epoch) => files.has(basename(pathOf(store, guest, epoch, 'digest')));
+  } catch (error) {
+    throw fileFailure(directory, `list ${directory}`, error);
+  }
 }
 
 /** Saves a copy's config, and removes those of the guest's earlier copies. Throws StateError. */

@@ -29,9 +29,8 @@ export function copiesThatMayTakeOver(
   { pending }: Copies,
   observation: Observation,
 ): readonly Copy[] {
-  const record = context.state.read().containers[guest.name];
   return pending.filter((copy) => {
-    if (isUnstarted(copy, record)) return false;
+    if (isUnstarted(copy, context.state.read().containers[guest.name])) return false;
     return !isOperationAbandoned(context, copy) || proofAt(context, guest, copy, observation).level < 3;
   });
 }

@@ -10,12 +10,14 @@ import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import { configFileText } from '../../pve/replies/config-file.ts';
-import { saveConfig, savedDigest } from '../../state/saved-configs.ts';
+import { saveConfig, savedConfigTest, savedDigest } from '../../state/saved-configs.ts';
+import { once } from '../../util/once.ts';
 import type { ActContext } from '../operation/context.ts';
 
 /** Saves the configs that are new or have changed. A failure is reported, and the next poll tries again. */
 export async function saveConfigs(context: ActContext, observation: Observation): Promise<void> {
   const { apis, state, signal, reporter } = context;
+  const isSaved = once(() => savedConfigTest(state));
   for (const [container, { current }] of Object.entries(state.read().containers)) {
     if (current === null || current.epoch === 0 || outdatedCopy(observation, current) !== undefined) continue;
     const { cluster, node, vmid, epoch } = current;
@@ -23,8 +25,9 @@ export async function saveConfigs(context: ActContext, observation: Observation)
     const api = apis.get(cluster);
     if (api === undefined || view?.standalone !== false || !apiResponds(view, node)) continue;
     try {
-      const saved = savedDigest(state, container, epoch);
-      if (saved !== null && saved === (detailOfCopy(observation, current)?.digest ?? saved)) continue;
+      const seen = detailOfCopy(observation, current)?.digest;
+      if (seen === undefined ? isSaved()(container, epoch) : seen === savedDigest(state, container, epoch))
+        continue;
       const config = await api.config(node, vmid, { signal });
       const { description = '', digest = '' } = config.values;
       if (parseLineage(description)?.epoch === epoch)
