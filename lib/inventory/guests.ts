@@ -2,6 +2,7 @@
  * Resolves guests with everything that they inherit: built-in < global hooks < cluster defaults < file defaults <
  * guest.
  */
+import { resolveBackupStoragesIn } from './backup-storages.ts';
 import { resolvePrograms } from './named-files.ts';
 import { validGuestEntries, entryPath } from './entries.ts';
 import type { ParsedFile } from './parsed-file.ts';
@@ -80,13 +81,13 @@ function resolveOtherClusters(
   const [own] = layers;
   const given = own !== undefined && 'vmid' in own.settings ? own.settings.failover?.vmids : undefined;
   return Object.fromEntries(
-    others.map((other) => {
+    [...resolveBackupStoragesIn(others, backup, layers, shared)].map(([other, backupStorages]) => {
       const disks = nearestSetting(layers, (s) => s.failover?.restoreStorageIn?.[other]);
       return [
         other,
         {
           vmids: claims.claimInOtherCluster(other, name, { vmid, vmids: given }),
-          backupStorage: nearestSetting(layers, (s) => s.backup?.storageIn?.[other]) ?? backup.storage,
+          ...backupStorages,
           restoreStorage: disks?.rootfs ?? failover.restoreStorage,
           mountStorage: disks?.mounts ?? failover.mountStorage,
         },
@@ -125,6 +126,7 @@ function resolveGuest(
     }
     return value ?? '';
   };
+  const storages = [get((s) => s.backup?.storage) ?? []].flat();
   const intervalMs = get((s) => s.interval) ?? MINUTE_MS;
   // Short intervals get default grace periods. With one run a minute, reaching the failure threshold takes as long.
   const hasShortInterval = intervalMs < MINUTE_MS;
@@ -156,12 +158,8 @@ function resolveGuest(
     home: input.home ?? null,
     macs: input.macs ?? [],
     backup: {
-      storage: required(
-        get((s) => s.backup?.storage),
-        'backup',
-        'storage',
-        mode !== 'off',
-      ),
+      storage: required(storages[0], 'backup', 'storage', mode !== 'off'),
+      ...(storages.length > 1 ? { storages } : {}),
       maxAgeMs: get((s) => s.backup?.maxAge) ?? DEFAULT_MAX_AGE_MS,
       beforeFailover: get((s) => s.backup?.beforeFailover) ?? 'when-source-alive',
       requireVerified: get((s) => s.backup?.requireVerified) ?? false,

@@ -3,7 +3,8 @@ import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts'
 import type { GuestState } from '../../model/state/state.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
-import { volidOnStorage } from '../../model/cluster/volid.ts';
+import { storageOf, volidOnStorage } from '../../model/cluster/volid.ts';
+import { storageInCluster } from '../../model/inventory/backup-storages.ts';
 import { standbyVmids } from '../../model/copies/standby.ts';
 import { usesDerivedVmids, poolIndex } from '../../model/inventory/vmid-pool.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
@@ -74,10 +75,10 @@ export function entriesOnCopyVmids<T extends { readonly vmid: number }>(
 export function guestForCluster(guest: ProtectedGuest, cluster: string): ProtectedGuest {
   const there = cluster === guest.cluster ? undefined : guest.elsewhere[cluster];
   if (there === undefined) return guest;
-  const { backupStorage, restoreStorage, mountStorage } = there;
+  const { backupStorage, backupStorages, restoreStorage, mountStorage } = there;
   return {
     ...guest,
-    backup: { ...guest.backup, storage: backupStorage },
+    backup: { ...guest.backup, storage: backupStorage, storages: backupStorages },
     failover: { ...guest.failover, restoreStorage, mountStorage },
   };
 }
@@ -127,7 +128,7 @@ export function targetLabel({ cluster, node }: Target, home: string): string {
 
 /** The volid that the same archive has in a cluster. */
 export function volidInCluster(guest: ProtectedGuest, cluster: string, volid: string): string {
-  return volidOnStorage(guestForCluster(guest, cluster).backup.storage, volid);
+  return volidOnStorage(storageInCluster(guest, cluster, storageOf(volid)), volid);
 }
 
 /**

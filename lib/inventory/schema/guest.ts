@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import { drillAndStandbyShape } from './drill-standby.ts';
 import { check, hook } from './checks.ts';
+import { backupStorages } from './backup-storages.ts';
 import * as f from './fields.ts';
 import { restoreShape } from './restore.ts';
 import type { RetentionPolicy } from '../../model/inventory/inventory.ts';
@@ -55,16 +56,16 @@ function keepPolicy(given: { readonly [K in keyof RetentionPolicy]?: number | un
 }
 
 const backup = f.strict({
-  storage: f.storageName
+  storage: backupStorages
     .optional()
     .describe(
-      'The Proxmox VE storage that contains the guest’s backups. Required for modes protect and observe.',
+      'The Proxmox VE storage that contains the guest’s backups, or a list of storages in order of preference. Required for modes protect and observe.',
     )
-    .meta({ written: ['nas'] }),
+    .meta({ written: ['nas', ['pbs1', 'pbs2']] }),
   storageIn: z
-    .record(f.clusterName, f.storageName)
+    .record(f.clusterName, backupStorages)
     .optional()
-    .describe('The ID of the same storage in other clusters. Default: the same ID.')
+    .describe('The IDs of the same storages in other clusters, in the same order. Default: the same IDs.')
     .meta({ written: [{ office: 'nas2' }] }),
   maxAge: f
     .duration()

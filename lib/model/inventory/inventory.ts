@@ -85,6 +85,8 @@ interface RemoteClusterSettings extends DiskStorages {
   readonly vmids: readonly number[];
   /** The name of `backup.storage` there. */
   readonly backupStorage: string;
+  /** The names of `backup.storages` there, in the same order. */
+  readonly backupStorages?: readonly string[] | undefined;
 }
 
 /** The minimum proof before a copy is started: level 3 (fenced), 2 (stopped) or 1 (unreachable). */
@@ -146,7 +148,10 @@ export interface ProtectedGuest {
   /** MAC addresses that identify the guest's backups; empty: those that were last seen in its config. */
   readonly macs: readonly string[];
   readonly backup: {
+    /** The first storage, which is all that earlier versions read from a journal. Use `backupStoragesIn`. */
     readonly storage: string;
+    /** All storages in order of preference; undefined: there is only one. */
+    readonly storages?: readonly string[] | undefined;
     readonly maxAgeMs: number;
     readonly beforeFailover: 'when-source-alive' | 'never';
     readonly requireVerified: boolean;

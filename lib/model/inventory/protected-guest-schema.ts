@@ -88,6 +88,7 @@ export const StoredGuest: z.ZodType<ProtectedGuest> = z.object({
   macs: z.array(z.string()),
   backup: z.object({
     storage: z.string(),
+    storages: z.array(z.string()).optional(),
     maxAgeMs: z.number(),
     beforeFailover: z.enum(['when-source-alive', 'never']),
     requireVerified: z.boolean(),
@@ -132,6 +133,7 @@ export const StoredGuest: z.ZodType<ProtectedGuest> = z.object({
       z.object({
         vmids: z.array(z.int()),
         backupStorage: z.string(),
+        backupStorages: z.array(z.string()).optional(),
         restoreStorage: z.string(),
         mountStorage: z.record(z.string(), z.string()),
       }),
