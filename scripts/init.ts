@@ -112,7 +112,7 @@ export const init = defineCommand({
         default: false,
         describe: 'print the inventory file, and change nothing',
       })
-      .example('$0 init', 'run the guided setup, which writes inventory/CLUSTER.yaml')
+      .example('$0 init', 'run the guided setup, which writes the inventory and starts the service')
       .example(
         '$0 init --endpoint https://10.0.0.11:8006 --token env:TOKEN --fingerprint AB:CD:…',
         'write the inventory without prompts',

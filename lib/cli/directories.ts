@@ -62,7 +62,7 @@ function systemDirs(
   return existsSync(dirs.inventory) ? dirs : null;
 }
 
-function hasInventory(folder: string): boolean {
+export function hasInventory(folder: string): boolean {
   try {
     return readdirSync(resolve(folder, 'inventory')).some((name) => /\.ya?ml$/.test(name));
   } catch {

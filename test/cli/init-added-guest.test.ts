@@ -16,7 +16,7 @@ test('init --yes backs up and tests the added guest, and no other', async (t) =>
   const { file, draft } = await init(context);
   const web = draft.containers.find(({ name }) => name === 'web');
   const document = parseDocument(readFileSync(file, 'utf8'));
-  assert.ok(web !== undefined && document.deleteIn(['containers', 'web']));
+  assert.ok(web !== undefined && document.deleteIn(['guests', 'web']));
   writeFileSync(file, document.toString());
 
   const places = ['--inventory', context.dir, '--state', context.stateDir];

@@ -38,13 +38,13 @@ async function initialized(t: TestContext) {
   return { context, result: await init(context) };
 }
 
-test('a target is added once it accepts a test alert, and its alerts link to the status page', async (t) => {
+test('a target is added once it accepts a test alert', async (t) => {
   const { context, result } = await initialized(t);
   const [broken, ntfy] = [await device(t, () => undefined), await device(t, () => ({}))];
   const topic = tokenSecret();
   const url = `http://${ntfy.host}/${topic}`;
   const page = 'https://status.example.org/';
-  const answers = ['pigeon', 'ntfy', '', 'ntfy', `http://${broken.host}/x`, 'ntfy', url, 'no URL', page];
+  const answers = ['pigeon', 'ntfy', '', 'ntfy', `http://${broken.host}/x`, 'ntfy', url];
   await offerAlertTarget(result, person(...answers), context);
   assert.deepEqual([broken.requests.length, ntfy.requests.length], [1, 1]);
 
@@ -54,7 +54,7 @@ test('a target is added once it accepts a test alert, and its alerts link to the
   assert.equal(statSync(target.via.url.path).mode & 0o777, 0o600);
   assert.ok(!`${readFileSync(result.file, 'utf8')}${context.told}`.includes(topic));
 
-  await deliver(target, testMessage(0), context.invocation.runtime);
+  await deliver({ ...target, statusPage: page }, testMessage(0), context.invocation.runtime);
   const sent = z.object({ click: z.string() }).parse(JSON.parse(ntfy.requests[1]?.body ?? ''));
   assert.equal(sent.click, page);
 });

@@ -113,7 +113,10 @@ test('init reports that the containers and VMs of a single node have no target n
   }));
   const at = ['--endpoint', endpoint('pve1'), '--fingerprint', pins['pve1'] ?? '', '--token', 'env:TOKEN'];
   const cwd = tempFolder(t);
-  const ran = await inProcess(['init', ...at, '--yes', '--skip-ports'], { cwd, env: { TOKEN } });
+  const ran = await inProcess(['init', ...at, '--yes', '--skip-ports', '--inventory', 'inventory'], {
+    cwd,
+    env: { TOKEN },
+  });
   assert.equal(ran.code, 0, told(ran));
   assert.match(
     ran.stdout,

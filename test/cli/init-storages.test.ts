@@ -114,7 +114,7 @@ test('a guest that is added later keeps its storages, also those that the token 
   const first = sit('first', { passwordFile, backupStorage: 'nas', restoreStorage: 'ssd' });
   const { file } = await init(first);
   const document = parseDocument(readFileSync(file, 'utf8'));
-  assert.ok(document.deleteIn(['containers', 'media']));
+  assert.ok(document.deleteIn(['guests', 'media']));
   writeFileSync(file, document.toString());
 
   await init(sit('first', { passwordFile, yes: true }));

@@ -55,7 +55,11 @@ describe('init', { concurrency: 3 }, () => {
       ran.stdout,
       /\nnext: check \d+ comments marked REVIEW in the file, then run `proxwarden doctor --inventory by-flags`/,
     );
-    assert.deepEqual(readdirSync(dir), ['home.yaml']);
+    assert.deepEqual(readdirSync(dir), ['home.yaml', 'schema.json']);
+    assert.equal(
+      readFileSync(join(dir, 'schema.json'), 'utf8'),
+      (await inProcess(['validate', '--schema'])).stdout,
+    );
     const text = readFileSync(join(dir, 'home.yaml'), 'utf8');
 
     const validated = await inProcess(['validate', '--inventory', dir], options);
@@ -89,7 +93,7 @@ describe('init', { concurrency: 3 }, () => {
     const file = join(stage.folder, 'secrets', 'home.token');
     const literal = `lab@pve!proxwarden=${stage.secret}`;
     const { screen, code } = await talk(
-      ['init', '--output', dir],
+      ['init', '--output', dir, '--auto'],
       [
         [/Address of one node/, 'not an address!'],
         [/Invalid address[^]*Address of one node/, `${endpoints[0]}/#v1:0:18:4`],
@@ -107,7 +111,6 @@ describe('init', { concurrency: 3 }, () => {
         [/Add smart plugs now\? \[no\] /, ''],
         [/Fix this now\? \[yes\]/, 'no'],
         [/Show the command that installs the boot hold\? \[yes\] /, ''],
-        [/Enable automatic failover\? \[no\]/, 'yes'],
       ],
       { cwd: stage.folder },
     );

@@ -41,7 +41,6 @@ for (const pve of [8, 9] as const)
       [/Add smart plugs now\? \[no\] /, ''],
       [/there is no backup of[^]*Fix this now\? \[yes\] /, ''],
       [/Show the command that installs the boot hold\? \[yes\] /, 'no'],
-      [/Enable automatic failover\? \[no\] /, ''],
     ];
     assert.ok(answers.length <= QUESTIONS_MOST);
     const words = ['init', ...folders, '--token-file', at('token')];

@@ -237,7 +237,7 @@ test('writes the expected file for a small cluster', () => {
   );
   assert.ok(text.includes('canaries:\n  - ping:10.0.0.1 # gateway of the guests\n'));
   assert.ok(
-    text.includes(`containers:
+    text.includes(`guests:
   # dns on pve1, 10.0.0.53
   # REVIEW: feature keyctl cannot be set with a token
   dns:
@@ -252,4 +252,9 @@ test('writes the expected file for a small cluster', () => {
   );
   assert.match(text, /REVIEW: if one of two nodes fails, quorum is lost/);
   assert.doesNotMatch(text, / \n|\n\n\n|[^\n]$/);
+});
+
+test('nodes are sorted, in whatever order the cluster lists them', () => {
+  const nodes = ['pve10', 'pve2', 'pve1'].map((name) => ({ name, ip: null, online: true }));
+  assert.deepEqual(draftOf({ ...SURVEYED, nodes }).nodes, ['pve1', 'pve2', 'pve10']);
 });

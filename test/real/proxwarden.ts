@@ -170,7 +170,7 @@ export class ProxWarden {
     });
     // `init` orders the targets by free memory, which varies on real nodes.
     const targets = (await this.#cluster.guests()).map(({ name, node: home }): [string, unknown] => [
-      `containers.${name}.nodes`,
+      `guests.${name}.nodes`,
       [...site.nodes.map((node) => node.name).filter((node) => node !== home), home],
     ]);
     const hasShell = this.#access === 'shell';

@@ -175,6 +175,11 @@ const WAITS: Readonly<Record<string, Listed>> = {
   },
   'lib/util/read-file.ts': regular,
   'lib/features/setup/install/wrapper.ts': ofRoot,
+  'lib/features/setup/install/first-poll.ts': {
+    limit: '150 s',
+    stop: 'the sleep’s signal',
+    tests: ['cli/first-poll.test.ts'],
+  },
   'lib/features/setup/install/managed-files.ts': regular,
   'lib/system/service-paths.ts': ofRoot,
   'lib/inventory/files.ts': regular,

@@ -52,9 +52,9 @@ export const benchmark = new Sequence(
       await proxwarden.init();
       proxwarden.configure({
         ...(await proxwarden.equipment()),
-        'containers.web.standby': { node: other },
+        'guests.web.standby': { node: other },
         // A node usually has other guests, whose checks the fence waits for, too.
-        'containers.managed': {
+        'guests.managed': {
           vmid: managed.vmid,
           mode: 'observe',
           checks: [{ http: `http://${managed.address}/` }],

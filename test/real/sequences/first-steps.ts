@@ -14,9 +14,11 @@ export const firstSteps = new Sequence('first-steps', { access: ['token'] }, asy
 
   await t.step('init creates a backup job and tests a restore', async () => {
     const { output } = await proxwarden.run(['init', '--token-file', proxwarden.tokenFile], {
+      // Only root is offered the service. For other users, `init` fails because it cannot install it.
+      exit: process.geteuid?.() === 0 ? 0 : 1,
       answers: [
         // Nothing may be installed on this machine. For the same reason, no pattern matches every question.
-        [/Install the|Show the command|Enable automatic failover|Add smart plugs/, 'no'],
+        [/Install the|Show the command|Add smart plugs/, 'no'],
         [/Where should alerts go/, 'none'],
         [/Address of one node/, site.nodes[0]?.address ?? ''],
         [/Does the fingerprint match/, 'yes'],

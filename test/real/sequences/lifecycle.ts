@@ -86,7 +86,7 @@ export const lifecycle = new Sequence('lifecycle', {}, async (t) => {
 
   await step('standby', async () => {
     const before = await vmids();
-    proxwarden.configure({ 'containers.web.standby': { node: other } });
+    proxwarden.configure({ 'guests.web.standby': { node: other } });
     await proxwarden.run('standby refresh web');
     const [standby = 0] = (await vmids()).filter((vmid) => !before.includes(vmid));
     await untilHealthy(t);

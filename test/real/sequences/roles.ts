@@ -56,7 +56,7 @@ export const standbyInService = new Sequence(
   async ({ cluster, proxwarden, access, nodes: [home, other], createContainer, step, until }) => {
     const web = await createContainer('web', { node: home });
     await step('set up', async () => {
-      await proxwarden.setUp({ 'containers.web.standby': { node: other } });
+      await proxwarden.setUp({ 'guests.web.standby': { node: other } });
       // The first poll has started the refresh; until that ends, the command exits with 75.
       await until(
         'the standby is ready',

@@ -134,6 +134,6 @@ async function equip({ proxwarden, nodes }: Context): Promise<void> {
   for (const node of nodes)
     proxwarden.configure(only(new RegExp(`^(nodes\\.${node}\\.|defaults|canaries|shell)`)), node);
   proxwarden.configure({ limits: undefined }, other);
-  const targets = { 'containers.web.mode': undefined, 'containers.web.nodes': [`${other}/${other}`, home] };
+  const targets = { 'guests.web.mode': undefined, 'guests.web.nodes': [`${other}/${other}`, home] };
   proxwarden.configure({ ...only(/^(notify|limits)/), ...targets }, home);
 }

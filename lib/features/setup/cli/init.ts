@@ -1,5 +1,5 @@
 /** `proxwarden init`: chooses the step of the setup that the flags ask for. */
-import { dirname, relative, resolve } from 'node:path';
+import { dirname, relative } from 'node:path';
 import { prompterFor } from '../../../cli/terminal/prompt.ts';
 import { main, type Commands } from '../../../cli/main.ts';
 import { counted } from '../../../util/text.ts';
@@ -15,10 +15,11 @@ import {
   updateClusterPrivileges,
 } from './init/update-privileges.ts';
 import { enableAutoFailover } from './init/enable-auto.ts';
-import { existingInventory } from './init/inventory-file.ts';
+import { initDirectories } from './init/directories.ts';
+import { existingInventory, writeSchemaFile } from './init/inventory-file.ts';
 import { initJson, initSummary } from './init/summary.ts';
 import { printErr, printOut } from '../../../cli/terminal/print.ts';
-import { inventoryDir, stateDir, type CommonArgs } from '../../../cli/directories.ts';
+import { inventoryDir, type CommonArgs } from '../../../cli/directories.ts';
 import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
 import { shellQuote } from '../../../system/sh.ts';
 
@@ -48,11 +49,11 @@ interface InitArgs extends CommonArgs {
 export async function runInit(args: InitArgs, invocation: Invocation, commands: Commands): Promise<ExitCode> {
   const { io, cwd } = invocation;
   const asker = prompterFor(invocation);
-  const dir = args.output === undefined ? inventoryDir(args, invocation) : resolve(cwd, args.output);
+  const { dir, stateDir } = initDirectories(args, invocation);
   const context = {
     flags: { ...args, ports: portsOf(args.ports) },
     dir,
-    stateDir: stateDir(args, invocation),
+    stateDir,
     invocation,
     asker,
     log: (text: string) => printErr(io, text),
@@ -88,6 +89,7 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
     return EXIT.ok;
   }
   const result = await init(context);
+  if (!args.dryRun) writeSchemaFile(context);
   const near = relative(cwd, result.file);
   const file = near.startsWith('..') ? result.file : near;
   const where = inventoryDir({}, invocation) === dir ? '' : ` --inventory ${dirname(file)}`;
@@ -108,7 +110,7 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
   const named = (args.output ?? args.inventory) === undefined ? [] : ['--inventory', dir];
   const folders = [...named, ...(args.state === undefined ? [] : ['--state', args.state])];
   const practises = isLab(result.draft.endpoints);
-  const lines = await (result.isNew ? runGuidedSetup : protectAddedGuests)({
+  const { lines, code } = await (result.isNew ? runGuidedSetup : protectAddedGuests)({
     context: {
       ...context,
       asker: prompterFor(
@@ -118,18 +120,14 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
     },
     result,
     run: (words) => main([...words, ...folders], commands, invocation),
-    notInstallable: practises
-      ? 'This looks like a lab, so poll them with `proxwarden check-and-failover`. If it is a real cluster, run'
-      : process.geteuid?.() === 0
-        ? null
-        : 'As root, run',
+    isLab: practises,
   });
   printOut(io, ['', ...lines].join('\n'));
   if (result.reviews > 0)
     printOut(io, `Check ${counted(result.reviews, 'comment')} marked REVIEW in ${file}.`);
   if (practises && where !== '')
     io.out(`To use this inventory in all commands, run:\n  export PROXWARDEN_INVENTORY=${shellQuote(dir)}`);
-  return EXIT.ok;
+  return code;
 }
 
 function tellDone(io: Io, text: string): void {

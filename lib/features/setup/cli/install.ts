@@ -8,7 +8,7 @@ import { parseDurationFlag } from '../../../cli/arguments/end-time.ts';
 import { stateDir, type CommonArgs } from '../../../cli/directories.ts';
 import { openInventory } from '../../../cli/session.ts';
 import { slowPollingWarning } from '../../../decide/health/poll-rate.ts';
-import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
+import { EXIT, FailedError, InputError, type ExitCode } from '../../../util/errors.ts';
 import { ensureReadAccess, ensureWriteAccess, assertFilesExist } from '../install/access.ts';
 import {
   readInstalledSettings,
@@ -16,6 +16,7 @@ import {
   managedFileStatus,
   writeManagedFile,
 } from '../install/managed-files.ts';
+import { awaitFirstPoll } from '../install/first-poll.ts';
 import { secretLocations } from '../install/secrets.ts';
 import { allowedPrograms } from '../../../inventory/programs.ts';
 import { checkedShell, uncheckedShell } from '../install/run.ts';
@@ -86,7 +87,7 @@ export async function runInstall(args: InstallArgs, invocation: Invocation): Pro
   const { variables } = secretLocations(inventory);
   const uid = await idOf(runtime, job.user, own);
   if (uid !== 0) assertFilesExist(job);
-  await ensureReadAccess(runtime, job);
+  await ensureReadAccess(runtime, { ...job, reads: [...job.reads, ...inventory.files] });
   await ensureWriteAccess(runtime, job, { uid, isUsual: !isNamed });
   for (const file of stale) writeManagedFile(dir, file);
   if (own) {
@@ -107,23 +108,28 @@ export async function runInstall(args: InstallArgs, invocation: Invocation): Pro
         ? `the inventory reads ${variables.join(', ')} from the environment; add NAME=value lines to ${ENVIRONMENT_FILE} (mode 600)`
         : `the inventory reads ${variables.join(', ')} from the environment, which cron does not provide; use file:PATH instead`,
     ]);
-  const told = { kind, dir, written: stale.map(({ name }) => name), user: job.user };
-  if (args.json) io.out(toJson(told));
-  else if (stale.length === 0) printOut(io, `already installed in ${dir}; nothing to change`);
+  const tell = (text: string): void => {
+    if (!args.json) printOut(io, text);
+  };
+  if (stale.length === 0) tell(`already installed in ${dir}; nothing to change`);
   else {
-    printOut(
-      io,
+    tell(
       `wrote ${stale.map(({ name }) => `${dir}/${name}`).join(' and ')}; the service polls every ${every ?? 'minute'} as user ${job.user}`,
     );
-    if (kind === 'systemd')
-      printOut(
-        io,
-        own && isSystemdRunning()
-          ? 'to follow the log, run: journalctl -u proxwarden -f'
-          : `to start the service, run: systemctl daemon-reload && systemctl enable --now ${TIMER_UNIT}`,
-      );
-    if (isNamed || state !== here) printOut(io, `when you run commands manually, add --state ${job.state}`);
+    if (kind === 'systemd' && !own)
+      tell(`to start the service, run: systemctl daemon-reload && systemctl enable --now ${TIMER_UNIT}`);
+    if (isNamed || state !== here) tell(`when you run commands manually, add --state ${job.state}`);
   }
+  if (own) {
+    if (kind === 'systemd' && !isSystemdRunning())
+      throw new FailedError('the service is installed, but was not started because systemd is not running', {
+        hint: 'to use cron instead, run `proxwarden uninstall --systemd`, then `proxwarden install --cron`',
+      });
+    await awaitFirstPoll(kind, job.state, runtime, invocation.signal);
+    tell('the service is running, and has completed a poll');
+    if (kind === 'systemd') tell('to follow its log, run: journalctl -u proxwarden -f');
+  }
+  if (args.json) io.out(toJson({ kind, dir, written: stale.map(({ name }) => name), user: job.user }));
   return EXIT.ok;
 }
 

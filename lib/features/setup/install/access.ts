@@ -1,5 +1,5 @@
 /** Gives the service user the access that it needs, and fixes what root can fix. */
-import { chownSync, existsSync, lstatSync } from 'node:fs';
+import { chmodSync, chownSync, existsSync, lstatSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { InputError } from '../../../util/errors.ts';
 import { createDirectory } from '../../../util/directory.ts';
@@ -40,7 +40,7 @@ export async function ensureReadAccess(
   if (unreadable.length > 0)
     throw new InputError(`the user ${user} cannot read ${unreadable.join(', ')}`, {
       hint: unreadable.some((path) => path.startsWith('/root/'))
-        ? 'move the files out of /root, for example to /opt and /etc/proxwarden, or run the service as root with --user root'
+        ? 'move the files out of /root, for example to /opt and /etc/proxwarden, or run `proxwarden install --user root`'
         : `run \`chown ${user} FILE\` for each token file, and check that ${user} can enter all parent directories`,
     });
 }
@@ -70,5 +70,8 @@ export async function ensureWriteAccess(
         });
       await checkedShell(runtime)`chown -R ${user}: ${folder}`;
     }
+    // The test restore of `init`, or a strict umask, may have created the parent directory for root alone.
+    if (isRoot && uid !== 0 && dirname(folder) === STATE_ROOT && lstatSync(STATE_ROOT).uid === 0)
+      chmodSync(STATE_ROOT, 0o755);
   }
 }

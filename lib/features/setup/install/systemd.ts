@@ -1,6 +1,7 @@
-/** The timer's unit name, and the detection of systemd as the running init system. */
+/** The units' names, and the detection of systemd as the running init system. */
 import { existsSync } from 'node:fs';
 
+export const SERVICE_UNIT = 'proxwarden.service';
 export const TIMER_UNIT = 'proxwarden.timer';
 
 export function isSystemdRunning(): boolean {

@@ -66,9 +66,8 @@ export async function offerAlertTarget(
     const entry = await getOwn(TARGETS, kind)?.(asker);
     if (entry === undefined) log(`Enter one of ${kinds}, or none.`);
     else if (await passesTest(entry, context)) {
-      const statusPage = await askStatusPage(asker, context);
       const to = [storeSecret(entry, kind, result, context)];
-      editInventoryFile(result.file, (text) => withNotify(text, { to, ...statusPage }));
+      editInventoryFile(result.file, (text) => withNotify(text, { to }));
       return;
     }
   }
@@ -85,14 +84,5 @@ async function passesTest(entry: DeviceEntry, { invocation, log }: InitContext):
     if (!(error instanceof FailedError || error instanceof InputError)) throw error;
     log(`The target was not added: ${error.message}`);
     return false;
-  }
-}
-
-async function askStatusPage(asker: Prompter, { log }: InitContext): Promise<{ statusPage?: string }> {
-  for (;;) {
-    const statusPage = await asker.ask('URL of a status page that alerts link to (Enter for none):');
-    if (statusPage === '') return {};
-    if (notify.safeParse({ statusPage }).success) return { statusPage };
-    log('Enter an http or https URL without a user or a password.');
   }
 }

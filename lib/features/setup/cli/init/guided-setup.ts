@@ -26,8 +26,14 @@ export interface GuidedSetup {
   readonly result: InitResult;
   /** Runs a command line of ProxWarden with this inventory and state. */
   readonly run: (words: readonly string[]) => Promise<ExitCode>;
-  /** Why the service can't be installed from here; null: it can. */
-  readonly notInstallable: string | null;
+  /** The cluster is on this machine, and so probably simulated. Practicing needs no service. */
+  readonly isLab: boolean;
+}
+
+export interface SetupOutcome {
+  /** The final status. */
+  readonly lines: readonly string[];
+  readonly code: ExitCode;
 }
 
 type SetupDiagnosis = Awaited<ReturnType<typeof runDiagnosis>> & { readonly inventory: Inventory };
@@ -35,9 +41,9 @@ type SetupDiagnosis = Awaited<ReturnType<typeof runDiagnosis>> & { readonly inve
 /** Commands that are harmless and quick, and stop no guest. */
 const SAFE_FIX_COMMANDS = /^proxwarden (?:backup [\w-]+|init --rights(?: --cluster [\w-]+)?|unpause)$/;
 
-/** Prompts before each step; `--yes` accepts the defaults. Returns the final status as lines of text. */
-export async function runGuidedSetup(setup: GuidedSetup): Promise<string[]> {
-  const { context, result, notInstallable } = setup;
+/** Prompts before each step; `--yes` accepts the defaults. */
+export async function runGuidedSetup(setup: GuidedSetup): Promise<SetupOutcome> {
+  const { context, result } = setup;
   const { asker, dir, flags, invocation } = context;
   if (asker !== null && !flags.yes) {
     if (loadInventory(dir, { env: invocation.runtime.env }).notify.to.length === 0)
@@ -47,33 +53,35 @@ export async function runGuidedSetup(setup: GuidedSetup): Promise<string[]> {
   if (result.draft.standalone) await offerPairSetup(context);
   const diagnosed = await fixAndTest(setup, undefined);
   await offerBootHold(context, diagnosed.inventory, diagnosed.diagnosis.findings);
-  const isInstalled = await offerInstall(setup);
-  const auto = await askForAuto(setup);
-  return [
-    ...readinessLines(auto ? await diagnoseSetup(context, undefined) : diagnosed, result.draft.standalone),
+  if (flags.auto) editInventoryFile(result.file, (text) => text.replace(/\bauto: false\b.*/, 'auto: true'));
+  else
+    context.log(
+      '\nProxWarden alerts you when a node fails, and you confirm each failover. To enable automatic failover later, run `proxwarden init --auto`.',
+    );
+  const final = flags.auto ? await diagnoseSetup(context, undefined) : diagnosed;
+  const service = await startMonitoring(setup);
+  const lines = [
+    ...readinessLines(final, result.draft.standalone),
     ...untestedLines(diagnosed),
     ...(diagnosed.inventory.notify.to.length > 0
       ? []
       : ['No notification target is set. `proxwarden doctor` shows how to add one.']),
-    ...(isInstalled
-      ? []
-      : [`The guests are not monitored yet. ${notInstallable ?? 'Run'} \`proxwarden install\`.`]),
+    ...service.lines,
   ];
+  return { lines, code: service.code };
 }
 
-/**
- * Gives the guests that were added to a known cluster their first backup and test restore. Returns their state, in
- * lines.
- */
-export async function protectAddedGuests(setup: GuidedSetup): Promise<string[]> {
+/** Gives the guests that were added to a known cluster their first backup and test restore. */
+export async function protectAddedGuests(setup: GuidedSetup): Promise<SetupOutcome> {
   const { containers: guests, standalone } = setup.result.draft;
   const added = new Set(guests.map(({ name }) => name));
   const { inventory, ...diagnosed } = await fixAndTest(setup, added);
   const entries = Object.entries(inventory.guests).filter(([name]) => added.has(name));
-  return readinessLines(
+  const lines = readinessLines(
     { ...diagnosed, inventory: { ...inventory, guests: Object.fromEntries(entries) } },
     standalone,
   );
+  return { lines, code: EXIT.ok };
 }
 
 /** Fixes what is safe to fix, then tests restores: of each guest in `added`, or else of the smallest one. */
@@ -164,20 +172,29 @@ function testableGuests({ diagnosis, facts, inventory }: SetupDiagnosis): string
   return sizes.toSorted((a, b) => a.size - b.size).map(({ container }) => container);
 }
 
-async function offerInstall({ context, run, notInstallable }: GuidedSetup): Promise<boolean> {
-  if (notInstallable !== null) return false;
-  context.log('\nThe ProxWarden service polls the guests every 10 s, and starts when this host boots.');
-  return (await askOrDefault(context, 'Install the service?', true)) && (await run(['install'])) === EXIT.ok;
-}
-
-/** Asks whether to enable automatic failover, and writes the answer to the new file. */
-async function askForAuto({ context, result }: GuidedSetup): Promise<boolean> {
-  context.log(
-    '\nBy default, ProxWarden only alerts when a node fails, and you confirm each failover. With automatic failover, it proves that the node is off, then restores its guests on another node. You can also enable this later.',
+/** Installs the service, which ends with its first poll. In the lab, or if the operator declines, polls once instead. */
+async function startMonitoring({ context, run, isLab }: GuidedSetup): Promise<SetupOutcome> {
+  const unmonitored = (advice: string, code: ExitCode): SetupOutcome => ({
+    lines: [`The guests are not monitored yet. ${advice} \`proxwarden install\`.`],
+    code,
+  });
+  if (!isLab) {
+    if (process.geteuid?.() !== 0) return unmonitored('As root, run', EXIT.failed);
+    context.log('\nThe ProxWarden service polls the guests every 10 s, and starts when this host boots.');
+    if (await askOrDefault(context, 'Install the service?', true))
+      return (await run(['install'])) === EXIT.ok
+        ? { lines: [], code: EXIT.ok }
+        : unmonitored('Fix the error above, then run', EXIT.failed);
+  }
+  context.log('\nPolling the guests once …');
+  const polled = await runAsOwner(context.stateDir, () => run(['check']));
+  return unmonitored(
+    isLab
+      ? 'This looks like a lab, so poll them with `proxwarden check-and-failover`. If it is a real cluster, run'
+      : 'Run',
+    // The health of the guests is the poll's result, not its failure.
+    polled === EXIT.ok || polled === EXIT.unhealthy || polled === EXIT.inconclusive ? EXIT.ok : EXIT.failed,
   );
-  const wanted = context.flags.auto || (await askOrDefault(context, 'Enable automatic failover?', false));
-  if (wanted) editInventoryFile(result.file, (text) => text.replace(/\bauto: false\b.*/, 'auto: true'));
-  return wanted;
 }
 
 /** `init` tests one guest at most, and "ready" must not be read as "tested". */

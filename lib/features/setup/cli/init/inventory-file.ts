@@ -3,6 +3,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { FailedError, InputError, messageOf } from '../../../../util/errors.ts';
 import { InventoryError, loadInventory } from '../../../../inventory/load.ts';
+import { inventoryJsonSchema } from '../../../../inventory/schema/file.ts';
 import type { Inventory } from '../../../../model/inventory/inventory.ts';
 import { errnoOf } from '../../../../state/durable.ts';
 import type { InitContext } from './types.ts';
@@ -74,6 +75,18 @@ export function writeInventoryFile(file: string, dir: string, text: string): voi
   } catch (error) {
     if (errnoOf(error) === 'EEXIST') throw fileExistsError(file);
     throw new FailedError(`cannot write ${file}: ${messageOf(error)}; nothing was written`, { cause: error });
+  }
+}
+
+/** Writes the schema that the first line of each inventory file names, unless the file exists. Only editors read it. */
+export function writeSchemaFile({ dir, log }: Pick<InitContext, 'dir' | 'log'>): void {
+  const file = join(dir, 'schema.json');
+  try {
+    createFile(file, `${JSON.stringify(inventoryJsonSchema(), null, 2)}\n`, 0o644);
+  } catch (error) {
+    const code = errnoOf(error);
+    if (code === undefined) throw error;
+    if (code !== 'EEXIST') log(`Cannot write ${file} (${code}). \`proxwarden validate --schema\` prints it.`);
   }
 }
 

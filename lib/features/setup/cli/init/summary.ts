@@ -1,6 +1,4 @@
 /** Reports what `init` has done, as text and as JSON. Pure. */
-import { existsSync } from 'node:fs';
-import { dirname, join } from 'node:path';
 import { counted as count } from '../../../../util/text.ts';
 import type { InitResult } from './init.ts';
 import { toJson } from '../../../../tell/formats/json.ts';
@@ -10,7 +8,6 @@ export function initSummary(result: InitResult, file: string, where: string, nex
   const { draft, tokenFile } = result;
   if (!result.isNew && draft.containers.length === 0) return `${file} already lists all guests`;
   const off = draft.containers.filter(({ mode }) => mode === 'off').length;
-  const hasSchema = existsSync(join(dirname(result.file), 'schema.json'));
   return [
     `wrote ${file}: ${count(draft.nodes.length, 'node')}, ${count(draft.containers.length, 'guest')}${off === 0 ? '' : ` (${off} off)`}, ${draft.leftOut.length} left out`,
     ...(tokenFile === null ? [] : [`wrote the API token to ${tokenFile} (mode 600)`]),
@@ -19,12 +16,10 @@ export function initSummary(result: InitResult, file: string, where: string, nex
           `the token is read from the variable ${draft.token.slice('env:'.length)}, which must be set for every run`,
         ]
       : []),
-    ...(hasSchema || !next
-      ? []
-      : [`for your editor: proxwarden validate --schema > ${join(dirname(file), 'schema.json')}`]),
     ...(next
       ? [
           `next: ${result.reviews === 0 ? '' : `check ${count(result.reviews, 'comment')} marked REVIEW in the file, then `}run \`proxwarden doctor${where}\``,
+          ...(result.isNew ? [`to monitor the guests, run \`proxwarden install${where}\` as root`] : []),
         ]
       : []),
   ].join('\n');

@@ -48,7 +48,10 @@ export function buildDraft(
 }
 
 function writableNodes({ nodes }: Pick<SurveyedCluster, 'nodes'>): string[] {
-  return [...new Set(nodes.map(({ name }) => name))].filter((name) => isValidName('node', name));
+  // Proxmox VE lists them in a different order each time.
+  return [...new Set(nodes.map(({ name }) => name))]
+    .filter((name) => isValidName('node', name))
+    .toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }));
 }
 
 /** The cluster's name, or that of the stand-alone node. */

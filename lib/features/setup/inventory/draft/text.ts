@@ -197,15 +197,15 @@ function guests(draft: Draft): string {
           `One entry per guest. All of its checks must pass (with \`require: any\`, at least one). Check its own address,`,
           'never a reverse proxy. `nodes` lists the target nodes in order of preference, with the home node last.',
         ];
-  return section(about, { containers: value }, (at) => {
+  return section(about, { guests: value }, (at) => {
     for (const [index, { name, remarks, checks }] of draft.containers.entries()) {
-      at.before(['containers', name], remarks, index > 0);
-      at.flow('containers', name, 'nodes');
-      at.flow('containers', name, 'backup');
-      at.flow('containers', name, 'failover');
+      at.before(['guests', name], remarks, index > 0);
+      at.flow('guests', name, 'nodes');
+      at.flow('guests', name, 'backup');
+      at.flow('guests', name, 'failover');
       for (const [number, { check, note, review }] of checks.entries()) {
         const [kind = ''] = Object.keys(check);
-        const path = ['containers', name, 'checks', number, kind];
+        const path = ['guests', name, 'checks', number, kind];
         at.flow(...path);
         at.inline(path, review === undefined ? (note ?? '') : `REVIEW: ${review}`);
       }
