@@ -8,7 +8,7 @@ import { abandonedCopies } from './gates.ts';
 import type { GuestCase } from './decision-input.ts';
 import { fail } from './gate.ts';
 import { copyName } from './copies/names.ts';
-import { nextEpoch, nextVmid, vmidInOtherCluster } from './copies/next-copy.ts';
+import { nextEpoch, nextVmid, vmidInOtherCluster, vmidsOutside } from './copies/next-copy.ts';
 import type { ClusterView } from '../model/cluster/observation.ts';
 import type { BackupView } from '../model/cluster/storage.ts';
 import type { FailoverAction, Gate, Copy } from '../model/decision.ts';
@@ -146,16 +146,20 @@ function decideWith(input: GuestCase, standby: ObservedStandby | null): Failover
     config === null
       ? []
       : guestIssues({ ...guest, vmid: current.vmid }, config, here ? view : UNKNOWN_PRIVILEGES);
-  const highest = Math.max(...[current, ...copies.superseded, ...left].map((i) => i.epoch));
+  const known = [current, ...copies.superseded, ...left];
+  const highest = Math.max(...known.map((i) => i.epoch));
+  const outside = vmidsOutside(guest, observation, input.state, known);
   const ownVmid = input.request?.ownVmid;
   const epoch =
-    ownVmid === undefined ? nextEpoch(guest, observation.clusters[guest.cluster], highest) : highest + 1;
+    ownVmid === undefined
+      ? nextEpoch(guest, observation.clusters[guest.cluster], highest, outside(guest.cluster))
+      : highest + 1;
   const vmidIn = (cluster: string): number | null =>
     cluster === guest.cluster
       ? ownVmid === undefined
         ? nextVmid(guest, current, epoch)
         : guest.vmid
-      : vmidInOtherCluster(guest, cluster, observation.clusters[cluster]?.guests ?? []);
+      : vmidInOtherCluster(guest, cluster, observation.clusters[cluster]?.guests ?? [], outside(cluster));
   const home = homeOf(guest, copies, observation);
   const where: PlacementInput = {
     guest,

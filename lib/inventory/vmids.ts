@@ -121,10 +121,9 @@ export class VmidClaims {
   }
 
   /**
-   * Claims the vmids that a guest's copies may have in another cluster, in order of preference: its own, then some that
-   * are unclaimed there. Only the latter are claimed, since its own may belong to an unrelated guest there, and is then
-   * skipped. Guests that have the same vmid in separate clusters get equal shares, whether or not they all move there,
-   * and use their common vmid last.
+   * Claims the vmids that a guest's copies may have in another cluster, in order of preference. Guests that have the
+   * same vmid in separate clusters get equal shares, whether or not they all move there. The guest's own vmid is listed
+   * but not claimed: only earlier versions gave it to a copy, and such copies must still be found.
    */
   claimInOtherCluster(
     cluster: string,

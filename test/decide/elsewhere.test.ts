@@ -165,16 +165,16 @@ describe('a guest on an unresponsive stand-alone node', () => {
     assert.match(asked.why, /^quorum: no node with quorum responds in cluster home/);
   });
 
-  test('is failed over only after a confirmation, and keeps its vmid in the other cluster', () => {
+  test('is failed over only after a confirmation, and gets another vmid in the other cluster', () => {
     const before = dead().decides();
     assert.match(before.why, /^proof: .*\(proof: unknown\).*stand-alone node pve1 does not respond/);
     const { action, why } = said(dead()).decides();
-    assert.deepEqual([action?.target, action?.vmid, action?.epoch], [CELLAR, 101, 1]);
+    assert.deepEqual([action?.target, action?.vmid, action?.epoch], [CELLAR, 10_000_101, 1]);
     assert.equal(action?.volid, 'backups:backup/ct101-60min');
-    assert.match(why, /restore .* on cellar\/pve9 as CT 101/);
+    assert.match(why, /restore .* on cellar\/pve9 as CT 10000101/);
   });
 
-  test('gets the next vmid of the list if its own is taken, and is blocked if all are', () => {
+  test('is blocked if all vmids for copies are taken', () => {
     const taken = (...vmids: number[]) =>
       said(
         dead().but((w) =>

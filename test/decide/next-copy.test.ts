@@ -1,7 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { copiesOf } from '../../lib/decide/copies/find-copies.ts';
-import { lowestEpochOf, nextEpoch, freeVmidCount } from '../../lib/decide/copies/next-copy.ts';
+import {
+  lowestEpochOf,
+  nextEpoch,
+  freeVmidCount,
+  mayBeLaterCopyVmid,
+  vmidInOtherCluster,
+  vmidsOutside,
+} from '../../lib/decide/copies/next-copy.ts';
 import { derivedVmids, poolSize, vmidOfEpoch } from '../../lib/model/inventory/vmid-pool.ts';
 import { containerOf } from './parts.ts';
 import { world } from './world.ts';
@@ -83,4 +90,20 @@ test('finds copies with the alternating vmids of earlier versions, and suspects 
   assert.deepEqual(seen().problems, []);
   w.record('dns', { current: null });
   assert.match(seen().problems.join(), /CT 2000101 on pve3 may be a newer copy/);
+});
+
+test('a copy takes no vmid that is in use in another of its clusters', () => {
+  const there = { backupStorage: 'nas', restoreStorage: 'local', mountStorage: {} };
+  const guest = {
+    ...containerOf({ failover: { vmids: [5001, 5002] } }),
+    nodes: [{ cluster: 'attic', node: 'pve9' }],
+    elsewhere: { attic: { ...there, vmids: [101, 5001, 5002, 10_000_101] } },
+  };
+  const outside = (cluster: string, vmid: number): ReturnType<typeof vmidsOutside> =>
+    vmidsOutside(guest, { clusters: {} }, { containers: {} }, [{ cluster, vmid }]);
+  assert.equal(vmidInOtherCluster(guest, 'attic', [], new Set()), 5001);
+  assert.equal(vmidInOtherCluster(guest, 'attic', [], outside('home', 5001)('attic')), 5002);
+  assert.equal(vmidOfEpoch(guest, nextEpoch(guest, undefined, 1, outside('attic', 5002)('home'))), 5001);
+  // A host that does not know the copy in attic must still suspect the vmid that was taken instead.
+  assert.ok(mayBeLaterCopyVmid(guest, world().view, { vmid: 5001, highest: 1, known: true }));
 });

@@ -35,11 +35,13 @@ export interface ManualRestoreRequest {
   readonly epoch: number;
   /** The node of `startAfter` responds. If it does not, its return cancels the start. */
   readonly sourceAlive: boolean;
+  /** The onboot of the copy if it is started; null or undefined: that in the backup. */
+  readonly onboot?: boolean | null;
 }
 
 /** Restores, and starts if requested. Throws the failing step's error, after deleting a copy that was not started. */
 export async function restoreManually(context: ActContext, request: ManualRestoreRequest): Promise<string> {
-  const { guest, backup, to, vmid, startAfter, epoch, sourceAlive } = request;
+  const { guest, backup, to, vmid, startAfter, epoch, sourceAlive, onboot = null } = request;
   const { runtime, state } = context;
   const copy: AttemptCopy = { ...to, vmid, ...storedKind(backup), epoch };
   const action: FailoverAction | null =
@@ -83,7 +85,7 @@ export async function restoreManually(context: ActContext, request: ManualRestor
       kind: 'restore',
       reason: 'manual restore',
       action,
-      data: { target: to, volid: backup.volid, backupAt: backup.at, backupSize: backup.size },
+      data: { target: to, volid: backup.volid, backupAt: backup.at, backupSize: backup.size, onboot },
     },
     {
       what: `restore ${backup.volid} on ${to.node} as ${guestLabel(request)}`,

@@ -6,7 +6,7 @@ import { guestLabel, storedKind } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { parseTarget } from '../../decide/copies/clusters-and-vmids.ts';
 import type { Copies } from '../../decide/copies/find-copies.ts';
-import { nextEpoch, vmidInOtherCluster } from '../../decide/copies/next-copy.ts';
+import { nextEpoch, vmidInOtherCluster, vmidsOutside } from '../../decide/copies/next-copy.ts';
 import { placeManualRestore, type ManualPlacement } from '../../decide/target/manual-restore.ts';
 import { BlockedError, FailedError, InputError } from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -19,6 +19,7 @@ import type { ManualRestoreRequest } from './manual-restore.ts';
 import { addOnbootOff } from './onboot-by-shell.ts';
 import { findCurrentCopy, refuseOutdated, usableBackup } from '../operation/current-copy.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
+import { newestOnboot } from '../../decide/backups/onboot.ts';
 
 /** The options as given on the command line. */
 export interface RestoreOptions {
@@ -52,11 +53,13 @@ export async function planRestore(
     throw new InputError(
       'specify --vmid N to restore a stopped copy, or --start to restore and start the next copy',
     );
-  const epoch = nextEpoch(guest, observation.clusters[guest.cluster], current.epoch);
+  const state = context.state.read();
+  const outside = vmidsOutside(guest, observation, state, [current, ...seen.superseded]);
+  const epoch = nextEpoch(guest, observation.clusters[guest.cluster], current.epoch, outside(guest.cluster));
   const nextIn = (cluster: string): number | null =>
     cluster === guest.cluster
       ? vmidOfEpoch(guest, epoch)
-      : vmidInOtherCluster(guest, cluster, observation.clusters[cluster]?.guests ?? []);
+      : vmidInOtherCluster(guest, cluster, observation.clusters[cluster]?.guests ?? [], outside(cluster));
   const vmidIn = (cluster: string): number | null => (start ? nextIn(cluster) : (options.vmid ?? null));
   const chosen = usableBackup(context, { guest, current, observation, named: options.backup });
   const config = chosen.archived?.config ?? null;
@@ -91,6 +94,7 @@ export async function planRestore(
     startAfter: start ? current : null,
     epoch: start ? epoch : 0,
     sourceAlive: apiResponds(observation.clusters[current.cluster], current.node),
+    onboot: start ? newestOnboot(guest, current, observation, state.containers[name]) : null,
     losses,
   };
   if (start) await assertCouldStart(context, plan, current, options);

@@ -1,6 +1,6 @@
 /** Runs the attempts of a failover, one target at a time, and handles copies that fail their checks. */
 import { guestLabel, isTask, storedKind } from '../../model/cluster/guest-kind.ts';
-import { vmidInOtherCluster } from '../../decide/copies/next-copy.ts';
+import { vmidInOtherCluster, vmidsOutside } from '../../decide/copies/next-copy.ts';
 import { vmidOfEpoch } from '../../model/inventory/vmid-pool.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import {
@@ -117,7 +117,8 @@ async function nextCopy(context: OperationContext, action: FailoverAction): Prom
   if (vmid === null && home) vmid = vmidOfEpoch(guest, epoch);
   if (vmid === null) {
     const api = await quorateApi(context, cluster);
-    vmid = vmidInOtherCluster(guest, cluster, (await api.resources({ signal })).guests);
+    const outside = vmidsOutside(guest, { clusters: {} }, context.state.read(), [action.from]);
+    vmid = vmidInOtherCluster(guest, cluster, (await api.resources({ signal })).guests, outside(cluster));
   }
   if (vmid === null)
     throw new FailedError(`no vmid is free for a copy of ${op.container} in cluster ${cluster}`);

@@ -18,6 +18,7 @@ import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { CancelledError } from '../operation/outcome.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { originOf } from '../../decide/target/bridges.ts';
+import { newestOnboot } from '../../decide/backups/onboot.ts';
 
 /**
  * Repeats the decision on fresh data. Throws CancelledError if the failover is no longer needed, and BlockedError if a
@@ -54,7 +55,7 @@ export async function preflight(context: OperationContext, action: FailoverActio
     throw new CancelledError(`a ${decision.kind} in place is now sufficient: ${decision.why}`);
   const changed = actionDifference(decision.action, action, guest.cluster);
   if (changed !== null) throw new BlockedError(`the plan is out of date: ${changed}`);
-  op.data.onboot ??= state.read().containers[guest.name]?.identity?.onboot ?? null;
+  op.data.onboot ??= newestOnboot(guest, action.from, observation, state.read().containers[guest.name]);
   return `${action.mode === 'planned' ? 'plan still valid' : 'failure confirmed'} (${decision.verdict.reason})`;
 }
 

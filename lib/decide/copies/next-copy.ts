@@ -5,10 +5,11 @@
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { detailOf, guestsAt, lineagesAt } from '../../model/cluster/guest-lookup.ts';
 import { lineageMatchesGuest } from '../../model/copies/lineage.ts';
-import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
+import type { State } from '../../model/state/state.ts';
 import { epochsAfter, poolIndex, vmidOfEpoch } from '../../model/inventory/vmid-pool.ts';
-import { copyVmids, isCopyVmid } from './clusters-and-vmids.ts';
+import { clustersOf, copyVmids, isCopyVmid } from './clusters-and-vmids.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 
 type GuestsView = Pick<ClusterView, 'cluster' | 'guests' | 'details' | 'lineages' | 'nodes'>;
@@ -30,14 +31,22 @@ export function nextVmid(guest: ProtectedGuest, current: Pick<Copy, 'vmid' | 'ty
  * The epoch of the next copy, after `highest`. Each epoch maps to a vmid, and is skipped if an older copy or an
  * unrelated guest occupies that vmid. It is not skipped if the occupant may be this very copy, created by another
  * ProxWarden host: Proxmox then refuses the vmid, and that refusal is the mutex between hosts. If all vmids are
- * occupied, the result is the next epoch, and the occupant of its vmid is reported.
+ * occupied, the result is the next epoch, and the occupant of its vmid is reported. `outside`: see
+ * `vmidsOutside`.
  */
-export function nextEpoch(guest: ProtectedGuest, view: GuestsView | undefined, highest: number): number {
+export function nextEpoch(
+  guest: ProtectedGuest,
+  view: GuestsView | undefined,
+  highest: number,
+  outside: ReadonlySet<number> = new Set(),
+): number {
   if (guest.failover.identity === 'same-vmid') return highest + 1;
   let first: number | null = null;
   for (const epoch of epochsAfter(guest, highest)) {
     first ??= epoch;
-    if (view === undefined || !isVmidOccupied(guest, view, vmidOfEpoch(guest, epoch), highest)) return epoch;
+    const vmid = vmidOfEpoch(guest, epoch);
+    if (outside.has(vmid) && mayBeUsedOutside(guest, vmid)) continue;
+    if (view === undefined || !isVmidOccupied(guest, view, vmid, highest)) return epoch;
   }
   return first ?? highest + 1;
 }
@@ -69,7 +78,7 @@ export function mayBeLaterCopyVmid(
   for (const epoch of epochsAfter(guest, highest)) {
     const candidate = vmidOfEpoch(guest, epoch);
     if (candidate === vmid) return true;
-    if (!isVmidOccupied(guest, view, candidate, highest)) return false;
+    if (!isVmidOccupied(guest, view, candidate, highest) && !mayBeUsedOutside(guest, candidate)) return false;
   }
   return false;
 }
@@ -91,14 +100,48 @@ function isVmidOccupied(guest: ProtectedGuest, view: GuestsView, vmid: number, h
 }
 
 /**
- * The vmid for a copy in another cluster that has these guests: the first free one, preferring the guest's own; null:
- * none is free. Two hosts that see different guests may choose different vmids. Both then find two copies with one
- * epoch at the start gate, and neither starts its copy.
+ * Whether a vmid of the home cluster's pool may also be given to a copy in another cluster: it is in `failover.vmids`,
+ * or a guest there derives the same vmids.
+ */
+function mayBeUsedOutside({ elsewhere, vmidShare }: ProtectedGuest, vmid: number): boolean {
+  return Object.values(elsewhere).some(({ vmids }) => vmidShare !== undefined || vmids.includes(vmid));
+}
+
+/**
+ * Returns, for one of a guest's clusters, the vmids in use in the others. Those clusters share the backup storages,
+ * where Proxmox VE groups and prunes by vmid. A job for all guests also backs up stopped ones, so a copy with such a
+ * vmid would lose its backups to them. `copies` and the state stand in for clusters that don't respond.
+ */
+export function vmidsOutside(
+  guest: ProtectedGuest,
+  { clusters }: Pick<Observation, 'clusters'>,
+  { containers }: Pick<State, 'containers'>,
+  copies: readonly Pick<Copy, 'cluster' | 'vmid'>[],
+): (cluster: string) => ReadonlySet<number> {
+  return (cluster) => {
+    const others = clustersOf(guest, undefined).filter((other) => other !== cluster);
+    const vmids = others.flatMap((other) => [
+      ...(clusters[other]?.guests ?? []),
+      ...[...copies, ...Object.values(containers).flatMap(({ current }) => current ?? [])].filter(
+        (copy) => copy.cluster === other,
+      ),
+    ]);
+    return new Set(vmids.map(({ vmid }) => vmid));
+  };
+}
+
+/**
+ * The vmid for a copy in another cluster that has these guests: the first that is free there and not used `outside`;
+ * null: there is none. It is never the original's, to which a failback returns. Two hosts that see different guests may
+ * choose different vmids. Both then find two copies with one epoch at the start gate, and neither starts its copy.
  */
 export function vmidInOtherCluster(
   guest: ProtectedGuest,
   cluster: string,
   guests: readonly { readonly vmid: number }[],
+  outside: ReadonlySet<number>,
 ): number | null {
-  return copyVmids(guest, cluster).find((vmid) => !guests.some((g) => g.vmid === vmid)) ?? null;
+  const isFree = (vmid: number): boolean =>
+    vmid !== guest.vmid && !outside.has(vmid) && !guests.some((g) => g.vmid === vmid);
+  return copyVmids(guest, cluster).find(isFree) ?? null;
 }

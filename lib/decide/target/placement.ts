@@ -225,7 +225,7 @@ function nodeBlocker(
   if (target.cluster !== current.cluster && guest.failover.identity === 'same-vmid')
     return {
       what: 'failover.identity: same-vmid only works within one cluster',
-      fix: `set failover.identity: new-vmid for ${guest.name}; in another cluster the copy still gets the same vmid if it is free`,
+      fix: `set failover.identity: new-vmid for ${guest.name}`,
     };
   if (target.cluster === current.cluster && target.node === current.node)
     return blocker('the guest is already on this node', 'current-node');

@@ -8,11 +8,11 @@
 - expect running web on pve2
 - inventory without-key.yaml
 - cron
-- expect onboot 101@pve2 off
+- expect onboot 10000101@pve2 off
 - revive pve1
 - wait 40s
 - cron 2
-- expect onboot 101@pve2 on
+- expect onboot 10000101@pve2 on
 - expect onboot 101@pve1 off
 - expect onboot 102@pve2 off
 - expect exit 4

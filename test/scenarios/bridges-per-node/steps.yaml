@@ -11,8 +11,8 @@
 - cron
 - expect answers web
 - expect answers db
-- expect bridge of 201@pve2 vmbr1
-- expect bridge of 101@pve2 vmbr1
+- expect bridge of 10000201@pve2 vmbr1
+- expect bridge of 10000101@pve2 vmbr1
 - revive pve1
 - wait 40s
 - cron 2

@@ -11,5 +11,5 @@
 - cron
 - expect recorded web as 999200201 on pve2
 - expect bridge of 999200201@pve2 vmbr1
-- expect recorded db as 101 on pve2
-- expect bridge of 101@pve2 vmbr1
+- expect recorded db as 10000101 on pve2
+- expect bridge of 10000101@pve2 vmbr1

@@ -5,14 +5,14 @@
 - expect running web on pve8
 - expect answers web
 - expect onboot 201@pve1 off
-- expect onboot 201@pve8 on
+- expect onboot 10000201@pve8 on
 - cron 2
 - expect exit 0
 - run failback web
 - expect exit 0
 - expect running web on pve1
 - expect recorded web as 201 on pve1
-- expect onboot 201@pve8 off
+- expect onboot 10000201@pve8 off
 - cron
 - expect exit 0
 - expect 0 protected backups

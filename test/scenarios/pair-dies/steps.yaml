@@ -18,6 +18,6 @@
 - expect running web on pve2
 - expect answers web
 - expect onboot 101@pve1 on
-- expect onboot 101@pve2 on
+- expect onboot 10000101@pve2 on
 - cron 2
 - expect running web on pve2

@@ -10,10 +10,10 @@
 - cron 2
 - expect plug pve1 off
 - expect plug pve2 on
-- expect no vmid 101@pve2
+- expect no vmid 10000101@pve2
 - revive pve2
 - wait 15m
 - cron 4
 - expect decision of web is blocked proof
-- expect no vmid 101@pve2
+- expect no vmid 10000101@pve2
 - expect plug pve2 on

@@ -9,7 +9,7 @@
 - cron
 - expect running web on pve2
 - expect answers web
-- expect vmid 101 on pve2
+- expect vmid 10000101 on pve2
 - expect 0 protected backups
 - cron
 - revive pve1

@@ -1,0 +1,11 @@
+- cron
+- api PUT /nodes/pve1/lxc/101/config onboot=1
+- api PUT /nodes/pve2/lxc/102/config onboot=0
+- run failover db --planned --to pve3
+- expect onboot 1000102 off
+- back up 101 on nas
+- cron
+- kill pve1
+- cron 4
+- expect running web on pve2
+- expect onboot 1000101 on

@@ -1,0 +1,16 @@
+- cron
+- run failover web --planned
+- expect recorded web as 10000101 on pve2
+- wait 12h
+- api POST /nodes/pve2/vzdump vmid=10000101 storage=backups mode=snapshot
+- wait 1m
+- api POST /nodes/pve1/vzdump vmid=101 storage=nas mode=snapshot
+- wait 1m
+- expect 2 backups of 10000101
+- cron
+- kill pve2
+- cron 3
+- run fence confirm cellar/pve2
+- cron
+- expect running web on pve1
+- expect 1 calls of /POST .nodes.pve1.lxc .*vzdump-lxc-10000101/
