@@ -1,6 +1,5 @@
 /** Reports changes in a guest's status after a counted run. */
-import { isSameKind } from '../../decide/copies/kind-change.ts';
-import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { guestLabel, isSameKind } from '../../model/cluster/guest-kind.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { formatSince } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';

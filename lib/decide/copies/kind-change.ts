@@ -1,7 +1,7 @@
 /** Detects a container that has become a VM, or vice versa: the vmid of a deleted guest can be reused. Pure. */
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Copy } from '../../model/decision.ts';
-import { guestLabel, type GuestRef } from '../../model/cluster/guest-kind.ts';
+import { guestLabel, isSameKind } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView, GuestView } from '../../model/cluster/observation.ts';
@@ -27,8 +27,4 @@ export function guestOnOwnVmid(
     guest: undefined,
     doubt: `${name} was ${guestLabel(before)} on ${before.node}, which does not respond, and its vmid now belongs to ${guestLabel(other)} on ${other.node}; if that guest is ${name}, run \`proxwarden ack ${name} --forget-copy\``,
   };
-}
-
-export function isSameKind({ type = 'lxc' }: Pick<GuestRef, 'type'>, other: Pick<GuestRef, 'type'>): boolean {
-  return type === (other.type ?? 'lxc');
 }

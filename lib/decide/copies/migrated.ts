@@ -7,12 +7,11 @@
  * itself responds and its netstat does not show the vmid.
  */
 import type { Copy } from '../../model/decision.ts';
-import { guestLabel, storedKind, type GuestKind } from '../../model/cluster/guest-kind.ts';
+import { guestLabel, isSameKind, storedKind, type GuestKind } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { lineageMatchesGuest, type Lineage } from '../../model/copies/lineage.ts';
 import { guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
-import { isSameKind } from './kind-change.ts';
 
 interface Migration {
   readonly from: string;

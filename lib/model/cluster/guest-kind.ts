@@ -88,3 +88,7 @@ export function isHaSidOf(sid: string, vmid: number): boolean {
 export function diskContent({ type = 'lxc' }: Pick<GuestRef, 'type'>): string {
   return KINDS[type].content;
 }
+
+export function isSameKind({ type = 'lxc' }: Pick<GuestRef, 'type'>, other: Pick<GuestRef, 'type'>): boolean {
+  return type === (other.type ?? 'lxc');
+}

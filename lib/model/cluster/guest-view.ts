@@ -39,6 +39,8 @@ export const GuestDetail = z.object({
   hostname: z.string(),
   /** For a VM without a virtual NIC, its SMBIOS UUID stands in for the MAC addresses. */
   macs: z.array(z.string()),
+  /** A VM's SMBIOS UUID. */
+  uuid: z.string().optional(),
   /** Static addresses of its interfaces, without prefix length. */
   ips: z.array(z.string()),
   /** The addresses that the running guest reports. Read only while no check reaches it; absent: not read. */
@@ -69,6 +71,11 @@ export const GuestDetail = z.object({
       forBackup: z.boolean().optional(),
     })
     .nullable(),
+  /**
+   * Who started the running guest, and when. `system`: its node's boot, the HA manager, a backup or ProxWarden. Read
+   * only for an older copy that runs while the current one does not.
+   */
+  start: z.object({ by: z.enum(['operator', 'system', 'unknown']), at: z.number().optional() }).optional(),
   /** A running task that is starting the stopped guest, which may be up at any moment. Absent: not read, or none. */
   starting: z.string().optional(),
   /**

@@ -11,6 +11,7 @@ import { plainText } from '../../util/text.ts';
 import { Copy, Verdict } from '../decision.ts';
 import { OffSince } from '../cluster/two-node.ts';
 import { Lineage } from '../copies/lineage.ts';
+import { KnownGuest } from '../copies/known-guest.ts';
 import { Outage } from './outage.ts';
 import { MissedBy } from '../cluster/outdated-view.ts';
 import { NetworkPosition } from './network-position.ts';
@@ -123,6 +124,8 @@ export const GuestState = z.object({
   onbootOwed: z.boolean().default(false),
   /** The onboot before `autostart: proxwarden` turned it off, until it is on again. `unknown`: it was never seen on. */
   onbootBefore: z.enum(['on', 'unknown']).optional(),
+  /** What identifies the guest and its copies (decide/copies/identity.ts); absent: not recorded yet. */
+  known: KnownGuest.optional(),
   /** Facts about the current copy, read from its config while its node was online. */
   identity: z
     .object({

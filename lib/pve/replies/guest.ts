@@ -46,6 +46,7 @@ export function guestDetailFrom(input: {
     template: facts.template,
     hostname: facts.hostname,
     macs: [...facts.macs],
+    ...(facts.uuid === undefined ? {} : { uuid: facts.uuid }),
     ips: [...facts.ips],
     description: facts.description,
     ...(digest === undefined ? {} : { digest }),

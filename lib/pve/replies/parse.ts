@@ -26,6 +26,8 @@ export interface ConfigFacts {
    * What identifies the guest, in upper case: its MAC addresses or, for a VM without a virtual NIC, its SMBIOS UUID.
    */
   readonly macs: readonly string[];
+  /** A VM's SMBIOS UUID. */
+  readonly uuid?: string | undefined;
   /** Static addresses, without prefix length. */
   readonly ips: readonly string[];
   readonly bridges: readonly string[];
@@ -120,6 +122,7 @@ export function configFacts(guest: GuestConfig, type: GuestKind = 'lxc'): Config
       ? nets
       : numberedEntries(values, 'ipconfig').map(([, value]) => parsePropertyString(value));
   const macs = nets.flatMap((net) => Object.values(net).filter((value) => MAC.test(value)));
+  const [uuid] = smbiosUuid(values);
   return {
     hostname: values[type === 'lxc' ? 'hostname' : 'name'] ?? '',
     onboot: isOn(values['onboot']),
@@ -127,6 +130,7 @@ export function configFacts(guest: GuestConfig, type: GuestKind = 'lxc'): Config
     protection: isOn(values['protection']),
     template: isOn(values['template']),
     macs: (macs.length > 0 ? macs : smbiosUuid(values)).map((mac) => mac.toUpperCase()),
+    ...(uuid === undefined ? {} : { uuid }),
     ips: addressed.flatMap((net) => [net['ip'], net['ip6']].flatMap(staticAddress)),
     bridges: [...new Set(nets.flatMap((net) => (net['bridge'] === undefined ? [] : [net['bridge']])))],
     description: normalDescription(values['description'] ?? ''),

@@ -1,0 +1,175 @@
+/**
+ * The rule for what a guest is. A guest is a copy of a protected guest only if two things hold: it shares a MAC address
+ * or the SMBIOS UUID with that guest, and it is on record, in the state or in a lineage line. Neither is enough alone:
+ * an operator's test restore has the same MAC addresses, and Proxmox VE gives a free vmid to the next new guest. Pure.
+ */
+import { guestLabel, isSameKind } from '../../model/cluster/guest-kind.ts';
+import { detailOf, detailOfCopy, detailsAt, guestsAt } from '../../model/cluster/guest-lookup.ts';
+import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
+import type { Mismatch } from '../../model/copies/known-guest.ts';
+import { isRetired, lineageMatchesGuest, parseLineage, PROXWARDEN_TAG } from '../../model/copies/lineage.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import { mayHaveVmid } from './clusters-and-vmids.ts';
+import { isHalfRestored } from './half-restored.ts';
+import { copyName } from './names.ts';
+
+/** A protected guest, and everything that is known about it. */
+export interface Subject {
+  readonly guest: ProtectedGuest;
+  readonly observation: Pick<Observation, 'clusters'>;
+  readonly record: Pick<GuestState, 'current' | 'attempt' | 'identity' | 'known'> | undefined;
+}
+
+export type Place = Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>;
+
+/** What all copies of a guest share. Without any, the guest has no network interface or has never been read. */
+export interface Identifiers {
+  readonly macs: readonly string[];
+  readonly uuid?: string | undefined;
+}
+
+/**
+ * | identity | identifiers | on record | treatment |
+ * | --- | --- | --- | --- |
+ * | `copy` | match | yes | may be stopped, changed, overwritten and deleted |
+ * | `altered` | differ | yes, and still marked as a copy | left alone, but needs proof before another copy starts |
+ * | `lookalike` | match | no | left alone |
+ * | `unrelated` | differ | no, or only its vmid | left alone |
+ * | `standby` | | by its marker | handled as a standby |
+ * | `unread` | unknown | | left alone; needs proof if it is on record |
+ */
+export type Identity = 'copy' | 'altered' | 'lookalike' | 'unrelated' | 'standby' | 'unread';
+
+/** Identifies the guest at a place. `isRecorded`: the state, a lineage line or the inventory puts a copy there. */
+export function identifyGuest(subject: Subject, place: Place, isRecorded: boolean): Identity {
+  const view = subject.observation.clusters[place.cluster];
+  const detail = detailOf(view, place);
+  const listed = view && guestsAt(view, place.vmid).find(({ node }) => node === place.node);
+  const remembered = recordedMismatch(subject.record, place);
+  if (remembered?.isDismissed === true || !isSameKind(detail ?? listed ?? place, place)) return 'unrelated';
+  if (detail === undefined)
+    return remembered === undefined ? 'unread' : remembered.isAltered === true ? 'altered' : 'unrelated';
+  if (detail.standby !== undefined) return 'standby';
+  // A restore writes the config last.
+  if (isHalfRestored(detail) || (detail.config.mounts.length === 0 && isRetired(detail))) return 'unread';
+  if (matchesIdentifiers(detail, identifiersOf(subject))) return isRecorded ? 'copy' : 'lookalike';
+  return isRecorded && bearsMarks(subject, detail) ? 'altered' : 'unrelated';
+}
+
+/**
+ * Why a recorded copy may not be stopped, changed, overwritten or deleted; null: it may. Pass an observation that has
+ * just read the copy.
+ */
+export function whyLeftAlone(subject: Subject, copy: Place): string | null {
+  const { name, cluster } = subject.guest;
+  const what = copyName(copy, cluster);
+  const detail = detailOfCopy(subject.observation, copy);
+  switch (identifyGuest(subject, copy, true)) {
+    case 'copy':
+      return null;
+    case 'unread':
+      return detail === undefined ? `${what} cannot be read` : `${what} is not completely restored`;
+    case 'standby':
+      return `${what} is a standby`;
+    case 'altered':
+    case 'lookalike':
+    case 'unrelated':
+      break;
+  }
+  if (detail !== undefined && !isSameKind(detail, copy))
+    return `${name} was ${what}, but that vmid now belongs to ${guestLabel(detail)}`;
+  const found = detail?.macs ?? recordedMismatch(subject.record, copy)?.macs ?? [];
+  return mismatchText(name, what, found, identifiersOf(subject));
+}
+
+/**
+ * The same for a config that a step has read just before its request. Only the inventory and the state supply the
+ * identifiers.
+ */
+export function whyOtherGuest(
+  { guest, record }: Omit<Subject, 'observation'>,
+  detail: GuestDetail,
+): string | null {
+  const known = recordedIdentifiers({ guest, record });
+  return matchesIdentifiers(detail, known)
+    ? null
+    : mismatchText(guest.name, copyName(detail), detail.macs, known);
+}
+
+function mismatchText(name: string, what: string, found: readonly string[], { macs }: Identifiers): string {
+  return `${what} does not have the MAC address of ${name} (found ${found.join(', ') || 'none'}, expected ${macs.join(', ')})`;
+}
+
+/** One common identifier is enough, since network interfaces get added, removed and replaced. */
+export function matchesIdentifiers(found: Identifiers, known: Identifiers): boolean {
+  const wanted = new Set([...known.macs, known.uuid].map((id) => id?.toUpperCase()));
+  return (
+    known.macs.length === 0 ||
+    [...found.macs, found.uuid].some((id) => id !== undefined && wanted.has(id.toUpperCase()))
+  );
+}
+
+/**
+ * The guest's identifiers, from the inventory and the state. Before the state has any, they are those of the newest
+ * copy on one of the guest's vmids, or else those of the original.
+ */
+export function identifiersOf(subject: Subject): Identifiers {
+  const recorded = recordedIdentifiers(subject);
+  if (recorded.macs.length > 0) return recorded;
+  const { guest, observation } = subject;
+  const copies = Object.values(observation.clusters).flatMap((view) =>
+    view.lineages.flatMap(({ node, vmid, line }) => {
+      const { cluster } = view;
+      const isCopy =
+        line.container === guest.name &&
+        line.phase === 'live' &&
+        lineageMatchesGuest(line, { cluster, node, vmid }) &&
+        mayHaveVmid(guest, cluster, vmid);
+      return isCopy ? [{ epoch: line.epoch, detail: detailOf(view, { node, vmid }) }] : [];
+    }),
+  );
+  const [newest] = copies.toSorted((a, b) => b.epoch - a.epoch);
+  const home = observation.clusters[guest.cluster];
+  const source = newest === undefined ? home && detailsAt(home, guest.vmid)[0] : newest.detail;
+  return { macs: source?.macs ?? [], uuid: source?.uuid };
+}
+
+/** The identifiers in the inventory and the state. */
+export function recordedIdentifiers({ guest, record }: Omit<Subject, 'observation'>): Identifiers {
+  const own = isRecordOf(guest, record) ? record : undefined;
+  const macs = [...guest.macs, ...(own?.identity?.macs ?? []), ...(own?.known?.macs ?? [])];
+  return { macs: [...new Set(macs)], uuid: own?.known?.uuid };
+}
+
+/** A record of an original no longer applies once the inventory gives its name to another vmid. */
+export function isRecordOf({ cluster, vmid }: ProtectedGuest, record: Subject['record']): boolean {
+  const current = record?.current ?? null;
+  return current === null || current.epoch > 0 || (current.cluster === cluster && current.vmid === vmid);
+}
+
+export function recordedMismatch(
+  record: Subject['record'],
+  { cluster, vmid }: Pick<Copy, 'cluster' | 'vmid'>,
+): Mismatch | undefined {
+  return record?.known?.mismatches.find((other) => other.cluster === cluster && other.vmid === vmid);
+}
+
+/** Whether a guest has what a new guest on a reused vmid would not have: ProxWarden's marks, or the guest's address. */
+function bearsMarks({ guest, record }: Subject, detail: GuestDetail): boolean {
+  const line = parseLineage(detail.description);
+  if (line !== null) return line.container === guest.name;
+  const ips = record?.identity?.ips ?? [];
+  return (
+    isRetired(detail) || detail.tags.includes(PROXWARDEN_TAG) || detail.ips.some((ip) => ips.includes(ip))
+  );
+}
+
+/** The command with which an operator declares that the guest at this place is the protected one. */
+export function adoptCommand(
+  { name, cluster: home }: Pick<ProtectedGuest, 'name' | 'cluster'>,
+  { cluster, vmid }: Pick<Copy, 'cluster' | 'vmid'>,
+): string {
+  return `\`proxwarden adopt ${name} ${vmid}${cluster === home ? '' : ` --cluster ${cluster}`}\``;
+}
