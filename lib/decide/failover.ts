@@ -39,6 +39,7 @@ import {
 } from './failover-gates.ts';
 import { originOf, planBridges } from './target/bridges.ts';
 import { bridgeOf } from '../model/cluster/nets.ts';
+import { formerDisks } from './target/disk-layout.ts';
 
 export interface FailoverOutcome {
   readonly gates: readonly Gate[];
@@ -161,7 +162,9 @@ function decideWith(input: GuestCase, standby: ObservedStandby | null): Failover
         : guest.vmid
       : vmidInOtherCluster(guest, cluster, observation.clusters[cluster]?.guests ?? [], outside(cluster));
   const home = homeOf(guest, copies, observation);
+  const former = formerDisks(home, copies.superseded, observation);
   const where: PlacementInput = {
+    former,
     guest,
     current,
     observation,
@@ -222,6 +225,7 @@ function decideWith(input: GuestCase, standby: ObservedStandby | null): Failover
       from: current,
       target,
       alternatives: alternatives.slice(0, guest.failover.maxAttempts - 1),
+      ...(former === undefined ? {} : { former }),
       vmid,
       epoch,
       volid: chosen?.volid ?? null,

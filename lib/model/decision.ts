@@ -119,6 +119,14 @@ export const OwnVmid = z.object({
 });
 export type OwnVmid = z.infer<typeof OwnVmid>;
 
+/** The storage that each disk had on the guest's home node, by its key. */
+const FormerDisks = z.object({
+  cluster: z.string(),
+  node: z.string(),
+  storages: z.record(z.string(), z.string()),
+});
+export type FormerDisks = z.infer<typeof FormerDisks>;
+
 /** A failover in every detail. `failover --plan ID` executes it only if all of this is unchanged. */
 export const FailoverAction = z.object({
   container: z.string(),
@@ -127,6 +135,7 @@ export const FailoverAction = z.object({
   target: z.object({ cluster: z.string(), node: z.string() }),
   /** Further targets, tried in order when the first fails. */
   alternatives: z.array(z.object({ cluster: z.string(), node: z.string() })),
+  former: FormerDisks.optional(),
   vmid: z.number().int(),
   epoch: z.number().int(),
   /** Null: a fresh backup of the online source is created first and used. */

@@ -40,7 +40,7 @@ const TASK_SLACK_MS = 5_000;
 
 export interface BackupStorageInput {
   readonly api: Pick<PveReads, 'backups' | 'archivedConfig' | 'runningTasks'> & {
-    readonly inspect: Pick<PveReads['inspect'], 'storages' | 'excludedPaths' | 'nodeTime'>;
+    readonly inspect: Pick<PveReads['inspect'], 'storages' | 'nodeTime'>;
   };
   readonly view: ClusterView;
   readonly storage: string;
@@ -70,7 +70,7 @@ export async function readBackupStorage(input: BackupStorageInput): Promise<Back
     const problem = `no responding node${clusterSuffix(view.cluster)} can access the backup storage ${storage}${why}`;
     return { backups: [], node: null, problem };
   }
-  const [clockOffsets] = await Promise.all([readClockOffsets(input), addExcludedPaths(input)]);
+  const clockOffsets = await readClockOffsets(input);
   try {
     const { node, listed } = await listBackupsViaNodes(api, nodes, storage, signal, { patient: true });
     const dated = listed.map((b) => ({ ...b, at: backupCreatedAt(b, view, node) }));
@@ -112,25 +112,6 @@ async function readClockOffsets({ api, view, signal }: BackupStorageInput): Prom
     }),
   );
   return clockOffsets.flat();
-}
-
-/**
- * Adds the paths that the nodes of the wanted guests exclude from every backup, since a fresh backup would lack them.
- * If they can't be read, they stay unknown.
- */
-async function addExcludedPaths({ api, view, storage, wanted, signal }: BackupStorageInput): Promise<void> {
-  const homes = new Set(view.guests.filter((g) => wanted.has(g.vmid)).map((g) => g.node));
-  await Promise.all(
-    view.nodes
-      .filter((node) => homes.has(node.name) && node.apiAnswers === true && node.leftOut === undefined)
-      .map(async (node) => {
-        try {
-          node.leftOut = await api.inspect.excludedPaths(node.name, storage, { signal });
-        } catch (error) {
-          rethrowUnlessRequestFailed(error, signal);
-        }
-      }),
-  );
 }
 
 /**

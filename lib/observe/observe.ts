@@ -23,6 +23,7 @@ import type { ObserveInput } from './input.ts';
 import { confirmOutdated, suspectOutdated } from './outdated.ts';
 import { withCopy } from './guest-probes.ts';
 import { withPairView } from './pair.ts';
+import { addExclusions } from './exclusions.ts';
 
 /** If a poll took longer than this (slow checks, plugs, archives), the cluster is read again at its end. */
 const REFRESH_AFTER_MS = 7_500;
@@ -108,6 +109,7 @@ async function observeWith(input: ResolvedInput): Promise<Observation> {
   await refreshStaleViews(input, observation, deps, tookMs);
   await confirmOutdated(input, observation, deps);
   await addOtherNode(input, observation, deps);
+  addExclusions(observation, state);
   for (const view of Object.values(observation.clusters)) {
     const standbys = view.details.flatMap(({ standby }) => standby ?? []);
     if (standbys.length > 0) view.standbys = standbys;
@@ -254,6 +256,7 @@ async function refreshStaleViews(
         maySysModify,
         mayNameDisks,
         mappingGrants,
+        spaceGrants,
         lacksNetworkPrivilege,
         powerTasks,
         backupLocks,
@@ -287,6 +290,7 @@ async function refreshStaleViews(
         maySysModify,
         mayNameDisks,
         ...(mappingGrants === undefined ? {} : { mappingGrants }),
+        ...(spaceGrants === undefined ? {} : { spaceGrants }),
         ...(lacksNetworkPrivilege === undefined ? {} : { lacksNetworkPrivilege }),
         ...(powerTasks === undefined ? {} : { powerTasks }),
         ...(backupLocks === undefined ? {} : { backupLocks }),

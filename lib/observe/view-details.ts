@@ -8,6 +8,8 @@ import { parseLineage } from '../model/copies/lineage.ts';
 import type { ClusterView, NodeView } from '../model/cluster/observation.ts';
 import type { CallOptions } from '../pve/http/transport.ts';
 import { CONCURRENCY, NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
+import { exclusionReader } from './exclusions.ts';
+import { pathsWith } from '../model/cluster/roles.ts';
 
 /**
  * How long a poll waits for a node to report whether a guest is running. Waiting for a guest that is starting would
@@ -101,7 +103,8 @@ export async function addPrivileges(view: ClusterView, { api, cluster, signal }:
     view.maySysModify = !needsSysModify || granted['/']?.includes('Sys.Modify') === true;
     if (granted['/vms']?.includes('VM.Config.Network') !== true) view.lacksNetworkPrivilege = true;
     view.mayNameDisks = granted['/vms']?.includes('VM.Config.Disk') ?? false;
-    view.mappingGrants = Object.keys(granted).filter((path) => granted[path]?.includes('Mapping.Use'));
+    view.mappingGrants = pathsWith(granted, 'Mapping.Use');
+    view.spaceGrants = pathsWith(granted, 'Datastore.AllocateSpace');
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     view.problems.push(`cannot read the token's privileges: ${messageOf(error)}`);
@@ -119,21 +122,25 @@ export async function addVersions(
   { staleMs }: { staleMs: number },
 ): Promise<void> {
   const now = runtime.clock.now();
+  const readExclusions = exclusionReader(view, { api, signal });
   await Promise.all(
     view.nodes.map(async (node) => {
       node.version ??= known[`${view.cluster}/${node.name}`];
       const age = node.version === undefined ? Infinity : Math.abs(now - node.version.readAt);
       if (node.apiAnswers !== true || age <= staleMs) return;
       try {
-        const [text, uplinks = node.version?.uplinks] = await Promise.all([
+        const [text, uplinks = node.version?.uplinks, exclusions] = await Promise.all([
           api.inspect.nodeVersion(node.name, { signal, timeoutMs: NODE_DEADLINE_MS }),
           // While a guest is in trouble, `addNodeFacts` reads the bridges.
           staleMs > 0 ? readUplinks(node.name, { api, signal }) : undefined,
+          readExclusions(node.name, node.version?.exclusions),
         ]);
         // The time zone hardly ever changes, so it is read once, and again only when a failover may be due.
         const before = node.version?.zone;
         node.version = { text, readAt: now, ...(before === undefined ? {} : { zone: before }) };
         if (uplinks !== undefined) node.version.uplinks = uplinks;
+        if (exclusions !== undefined) node.version.exclusions = exclusions;
+        if (staleMs === 0) node.leftOut = exclusions?.paths ?? [];
         if (before !== undefined && staleMs > 0) return;
         const zone = await api.inspect.timeZone(node.name, { signal, timeoutMs: NODE_DEADLINE_MS });
         if (zone !== undefined) node.version.zone = zone;

@@ -52,8 +52,8 @@ export interface RestoreRequest {
   readonly vmid: number;
   readonly type?: GuestKind | undefined;
   readonly volid: string;
-  /** The storage for all disks, unless `mounts` is given. */
-  readonly storage: string;
+  /** The storage for all disks, unless `mounts` is given. Undefined: a VM's disks go where the archive had them. */
+  readonly storage: string | undefined;
   readonly description: string;
   /** null: the archive's tags. */
   readonly tags: readonly string[] | null;
@@ -73,9 +73,8 @@ export interface RestoreRequest {
 }
 
 /** A new virtual machine, which has one empty disk. */
-export interface NewVm extends Required<
-  Pick<RestoreRequest, 'vmid' | 'storage' | 'description' | 'nets' | 'pool'>
-> {
+export interface NewVm extends Required<Pick<RestoreRequest, 'vmid' | 'description' | 'nets' | 'pool'>> {
+  readonly storage: string;
   readonly name: string;
   readonly diskMiB: number;
 }

@@ -99,3 +99,8 @@ export function failureCount(failures: number, threshold: number): string {
     ? counted(failures, 'failure')
     : `${failures} of ${counted(threshold, 'failure')}`;
 }
+
+/** The text as one word of a printed command, in quotes only if a shell needs them. */
+export function shellWord(text: string): string {
+  return /^[\w=:,./@+%-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
+}

@@ -1,4 +1,4 @@
-/** config-keys.json lists the names of all guest config keys of Proxmox VE 9.2, including the raw lines of containers. */
+/** config-keys.json lists the keys of guest configs in Proxmox VE 9.2, with containers' raw lines, and of backup jobs. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
@@ -7,9 +7,10 @@ import { unverifiedKeys } from '../../lib/decide/target/unverified-keys.ts';
 import { keyRule } from '../../lib/model/cluster/config-keys.ts';
 import type { GuestKind } from '../../lib/model/cluster/guest-kind.ts';
 import { configFacts, configFromText } from '../../lib/pve/replies/parse.ts';
+import { jobKeyEffect } from '../../lib/model/cluster/job-keys.ts';
 
 const NAMES = z
-  .object({ qemu: z.array(z.string()).min(80), lxc: z.array(z.string()).min(100) })
+  .object({ qemu: z.array(z.string()).min(80), lxc: z.array(z.string()).min(100), job: z.array(z.string()) })
   .parse(JSON.parse(readFileSync('test/contract/config-keys.json', 'utf8')));
 
 function unverified(kind: GuestKind, text: string, restoreVia: 'api' | 'shell' = 'api'): string[] {
@@ -26,6 +27,15 @@ for (const kind of ['qemu', 'lxc'] as const)
       [],
     );
   });
+
+test('the table classifies every key of a backup job', () => {
+  const keys = NAMES.job;
+  assert.ok(keys.includes('exclude-path'));
+  assert.deepEqual(
+    keys.filter((key) => jobKeyEffect(key) === undefined),
+    [],
+  );
+});
 
 test('an unknown key is not verified', () => {
   assert.deepEqual(unverified('qemu', 'cores: 2\nnpu0: auto\nrootfs: x'), ['npu0', 'rootfs']);

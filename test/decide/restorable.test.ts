@@ -112,7 +112,7 @@ const ISSUES: readonly (readonly [string, Row, RegExp])[] = [
   [
     'a bind mount with a token',
     { mounts: [BIND] },
-    /^blocks: mp0 \(\/data\) is a bind mount of the node's \/srv\/data, which is not backed up and which a token cannot restore — set failover\.restoreVia: shell; or set failover\.acceptLoss: \[mp0\] to accept the loss$/,
+    /^blocks: mp0 \(\/data\) is a bind mount of the node's \/srv\/data, which is not backed up and which a token cannot restore — if .*`pct set 101 --mp0 \/srv\/data,mp=\/data,shared=1`.* set failover\.restoreVia: shell; or set failover\.acceptLoss: \[mp0\] to accept the loss$/,
   ],
   [
     'a bind mount with a token, accepted: left out',
@@ -122,7 +122,7 @@ const ISSUES: readonly (readonly [string, Row, RegExp])[] = [
   [
     'a bind mount via the shell',
     { mounts: [BIND], failover: { restoreVia: 'shell' } },
-    /^blocks: .*the copy gets the data at that path on the target node — if every target node has the same data at \/srv\/data, set shared=1/,
+    /^blocks: .*the copy gets the data at that path on the target node — if every target node has the same data at \/srv\/data, .*,shared=1`/,
   ],
   [
     'a bind mount via the shell, accepted',

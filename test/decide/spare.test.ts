@@ -149,7 +149,7 @@ test('lists the data that no backup contains', () => {
       { key: 'dev1', path: '/dev/sdb1' },
     ],
   });
-  assert.deepEqual(dataNotInBackup(config, ['/tmp/', '/srv/cache']), [
+  assert.deepEqual(dataNotInBackup({ ...config, excluded: [{ path: '/srv/cache', by: 'a job' }] }), [
     'mp1',
     'lxc.mount.entry',
     'lxc.rootfs.path',

@@ -32,7 +32,7 @@ tpmstate0: local:201/vm-201-disk-2.raw,size=4M`),
 test('an excluded disk and a USB device block until the inventory accepts their loss', () => {
   const config = 'scsi0: local:1,size=8G\nscsi1: local:2,backup=0,size=8G\nusb0: host=10c4:ea60';
   assert.deepEqual(issues(config), [
-    'blocks: scsi1 is excluded from backups, so the copy would lack that disk',
+    'blocks: scsi1 is excluded from backups, so the copy lacks that disk',
     'blocks: usb0 is a device of its node (host=10c4:ea60), which only root can restore',
   ]);
   assert.deepEqual(issues(config, ['scsi1', 'usb0']), [
@@ -53,10 +53,10 @@ test('a PCI device needs a resource mapping, or its loss is accepted', () => {
   ]);
 });
 
-test('a serial port and a shared directory are reported, but do not block', () => {
+test('a serial port is reported, and only a shared directory blocks', () => {
   assert.deepEqual(issues('serial0: /dev/ttyS0\nvirtiofs0: photos,cache=auto\nrng0: source=/dev/hwrng'), [
+    "blocks: virtiofs0 shares the directory photos, which is not backed up, so the copy gets the target's directory",
     'loses: serial0 is a port of its node (/dev/ttyS0), so the copy starts only on a node that also has one',
-    "loses: virtiofs0 shares the directory photos, which is not backed up, so the copy gets the target's directory",
     "loses: rng0 uses its node's random number generator (/dev/hwrng), so the copy starts only on a node that also has one",
   ]);
 });

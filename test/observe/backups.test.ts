@@ -56,7 +56,6 @@ class Store {
       runningTasks: async () => this.tasks,
       inspect: {
         storages: async () => [PBS],
-        excludedPaths: async () => [],
         nodeTime: async (node) => NOW + (this.ahead.get(node) ?? 0),
       },
     };

@@ -146,12 +146,12 @@ async function plainRestore(
     type,
     verb: 'restore',
     work: { storage: backup.storage, bytes: backup.size },
-    ...buildRestoreCall(context, record, to, archived.config, {
+    ...(await buildRestoreCall(context, record, to, archived.config, {
       vmid,
       volid: backup.volid,
       description,
       tags: [],
-    }),
+    })),
   });
   const api = await quorateApi(context, to.cluster);
   const made = await api.guestDetail(to.node, vmid, { signal });

@@ -1,13 +1,16 @@
 /** Builds the restore call, after a final check of what would be lost. */
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { guestIssues, UNKNOWN_PRIVILEGES } from '../../decide/target/guest-issues.ts';
-import { guestForTarget } from '../../decide/copies/clusters-and-vmids.ts';
-import { explicitMounts } from '../../decide/target/mounts.ts';
+import { diskLayout, wantedStorages } from '../../decide/target/disk-layout.ts';
+import { restoredVolumes } from '../../decide/target/disk-space.ts';
+import { pathsWith } from '../../model/cluster/roles.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
+import { explicitMounts, storageForDisk } from '../../decide/target/mounts.ts';
 import { BlockedError } from '../../util/errors.ts';
 import { replacementOf } from '../../model/cluster/resource-mappings.ts';
 import type { RestoreRequest } from '../../pve/api.ts';
 import { isTagRefused } from '../../pve/http/failure.ts';
-import type { OperationContext } from '../operation/steps.ts';
+import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { restoreByPct, ROOT_USER } from './pct.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { TaskRequest } from '../operation/task.ts';
@@ -18,16 +21,19 @@ import type { TaskRequest } from '../operation/task.ts';
  * Throws BlockedError if the archive cannot be restored completely, or only with a loss that the inventory does not
  * accept.
  */
-export function buildRestoreCall(
+export async function buildRestoreCall(
   context: OperationContext,
   record: StepRecord,
   { cluster, node }: { readonly cluster: string; readonly node: string },
   config: ArchivedConfig,
   request: Omit<RestoreRequest, 'storage' | 'mounts' | 'force'>,
   replaces: () => Promise<boolean> = () => Promise.resolve(false),
-): Pick<TaskRequest, 'prepare' | 'issue' | 'owner'> {
+): Promise<Pick<TaskRequest, 'prepare' | 'issue' | 'owner' | 'writesTo'>> {
   const { op, signal } = context;
-  const guest = guestForTarget(context.guest, { cluster, node });
+  const guest = await guestWithLayout(context, { cluster, node }, config);
+  const { restoreStorage } = guest.failover;
+  const disks = restoredVolumes(config).map(({ key }) => storageForDisk(guest.failover, key));
+  const writesTo = [...new Set([restoreStorage, ...disks])];
   const blockers = guestIssues(guest, config, UNKNOWN_PRIVILEGES).filter(
     (issue) => issue.severity === 'blocks',
   );
@@ -45,13 +51,14 @@ export function buildRestoreCall(
   };
   const whole = (): RestoreRequest => ({
     ...request,
-    storage: guest.failover.restoreStorage,
+    storage: config.vm !== undefined && writesTo.length > 1 ? undefined : restoreStorage,
     mounts: explicitMounts(guest.failover, config),
     devices: { ...Object.fromEntries(replaced), ...request.devices },
     force,
   });
   if (guest.failover.restoreVia === 'api')
     return {
+      writesTo,
       prepare,
       issue: async (api) => {
         try {
@@ -66,10 +73,33 @@ export function buildRestoreCall(
     };
   return {
     owner: ROOT_USER,
+    writesTo,
     prepare,
     issue: (api) =>
       restoreByPct(context, { cluster, node, request: whole(), config }, api, record.task?.before ?? []),
   };
+}
+
+/** The guest's entry with the storage of each disk. Reads the cluster only if the inventory leaves a choice. */
+async function guestWithLayout(
+  context: OperationContext,
+  target: Target,
+  config: ArchivedConfig,
+): Promise<ProtectedGuest> {
+  const { guest, op, reporter, signal } = context;
+  const input = { guest, config, former: op.action?.former };
+  if (Object.keys(wantedStorages(input, target)).length === 0)
+    return diskLayout(input, target, undefined).guest;
+  const api = await quorateApi(context, target.cluster);
+  const [{ storages }, granted] = await Promise.all([api.resources({ signal }), api.permissions({ signal })]);
+  const layout = diskLayout(input, target, {
+    storages,
+    mayNameDisks: granted['/vms']?.includes('VM.Config.Disk') ?? false,
+    spaceGrants: pathsWith(granted, 'Datastore.AllocateSpace'),
+  });
+  for (const { what } of op.kind === 'drill' ? [] : layout.issues)
+    reporter.report({ kind: 'note', level: 'warn', container: op.container, text: what });
+  return layout.guest;
 }
 
 /** Omits USB devices by replacing each with a SPICE redirection port. */

@@ -24,6 +24,7 @@ import { buildRestoreCall } from './restore-call.ts';
 import { runTask } from '../operation/task.ts';
 import { originOf, planBridges } from '../../decide/target/bridges.ts';
 import { assertBridges, replacedNets } from './bridges.ts';
+import { excludedFromBackup } from '../../decide/target/omissions.ts';
 
 /** The copy of an attempt. After an attempt whose copy was started, the next one takes the next epoch and vmid. */
 export interface AttemptCopy {
@@ -63,14 +64,14 @@ export async function restoreOnce(
       verb: 'restore',
       work: { storage: guestForCluster(guest, copy.cluster).backup.storage, bytes: op.data.backupSize },
       vmid: copy.vmid,
-      ...buildRestoreCall(
+      ...(await buildRestoreCall(
         context,
         record,
         copy,
         archived.config,
         { vmid: copy.vmid, volid, description, tags: copyTags(archived.tags), nets },
         async () => action.ownVmid !== undefined && replacesRetiredCopy(context, action.ownVmid),
-      ),
+      )),
     });
   } catch (error) {
     rethrowUnlessRequestFailed(error, context.signal);
@@ -113,8 +114,11 @@ async function recordBackupCompleteness(
   if (archiveOf(volid) !== archiveOf(ownBackup)) return;
   const { storage } = guestForCluster(guest, from.cluster).backup;
   try {
-    const leftOut = await apis.get(from.cluster)?.inspect.excludedPaths(from.node, storage, { signal });
-    if (leftOut !== undefined && dataNotInBackup(config, leftOut).length === 0) op.data.whole = volid;
+    const paths = await apis.get(from.cluster)?.inspect.excludedPaths(from.node, storage, { signal });
+    if (paths === undefined) return;
+    const excluded = excludedFromBackup({ paths, jobs: [] }, from, null);
+    if (dataNotInBackup(from.type === 'qemu' ? config : { ...config, excluded }).length === 0)
+      op.data.whole = volid;
   } catch (error) {
     // If completeness is unknown, only an operator may remove the source.
     rethrowUnlessRequestFailed(error, signal);

@@ -33,6 +33,7 @@ interface Restore {
   readonly cluster: string;
   readonly task: TaskRecord;
   readonly upid: string;
+  readonly writesTo: readonly string[] | undefined;
 }
 
 /** Returns the result of `ended`, the wait for a task. If the task is a restore, its storages are watched meanwhile. */
@@ -46,7 +47,7 @@ export async function withFreeSpaceWatch<T>(
   const { restoreStorage, mountStorage } = guestForTarget(context.guest, target).failover;
   const over = new AbortController();
   const signal = AbortSignal.any([over.signal, ...(context.signal === undefined ? [] : [context.signal])]);
-  const watches = [...new Set([restoreStorage, ...Object.values(mountStorage)])].map(
+  const watches = [...new Set(restore.writesTo ?? [restoreStorage, ...Object.values(mountStorage)])].map(
     (storage) => new FreeSpaceWatch(context, restore, storage),
   );
   try {

@@ -40,6 +40,8 @@ export interface TaskRequest {
   /** The task's user, if it comes from a shell (`root@pam`); undefined: the token's own. */
   readonly owner?: string | undefined;
   readonly limitMs?: number;
+  /** The storages that a restore writes to; undefined: those of the inventory. */
+  readonly writesTo?: readonly string[] | undefined;
   /** Stops waiting for the task as soon as the cluster reports its node offline, because only the result is needed. */
   readonly endsWithNode?: boolean;
   /** The storage and size, to estimate the task's duration: PVE's task logs for containers show no percentage. */
@@ -87,7 +89,7 @@ export async function adoptTask(
 export async function awaitTask(
   context: OperationContext,
   record: StepRecord,
-  request: Pick<TaskRequest, 'cluster' | 'limitMs' | 'work' | 'endsWithNode'> & {
+  request: Pick<TaskRequest, 'cluster' | 'limitMs' | 'work' | 'endsWithNode' | 'writesTo'> & {
     /** When the task was first requested, if that first task was refused. */
     readonly askedAt?: number;
   },
@@ -139,7 +141,7 @@ export async function awaitTask(
   });
   const result = await withFreeSpaceWatch(
     context,
-    { api, cluster: request.cluster, task, upid: task.upid },
+    { api, cluster: request.cluster, task, upid: task.upid, writesTo: request.writesTo },
     ended,
   );
   task.endedAt = clock.now();

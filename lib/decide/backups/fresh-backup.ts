@@ -12,26 +12,12 @@ import { backupAtRiskOfPruning } from './pre-outage.ts';
 /** A guest may grow by this factor between two backups. */
 const GROWTH_FACTOR = 1.2;
 
-/** Directories for temporary files and caches, whose content programs recreate. */
-const TRANSIENT_PATHS = /^\/?(tmp|var\/tmp|var\/cache|run|var\/run|var\/lock|proc|sys|dev|lost\+found)(\/|$)/;
-
-/** Whether programs recreate the content of that path. */
-export function isTransientPath(path: string): boolean {
-  return TRANSIENT_PATHS.test(path);
-}
-
-/** Paths that a node excludes from every backup and that may contain data; empty if the node's setting was not read. */
-export function excludedDataPaths(view: Pick<ClusterView, 'nodes'>, node: string): string[] {
-  const { leftOut = [] } = view.nodes.find((n) => n.name === node) ?? {};
-  return leftOut.filter((path) => !isTransientPath(path));
-}
-
 /**
  * The `backup` gate of a failover from an online source. It prevents stopping the source for a backup that must fail.
  */
 export function freshBackupGate(
   view: ClusterView,
-  { name, backup: { storage: id, keep }, failover }: ProtectedGuest,
+  { name, backup: { storage: id, keep } }: ProtectedGuest,
   current: Copy,
   backups: readonly BackupView[],
   record: Pick<GuestState, 'kept'>,
@@ -53,14 +39,6 @@ export function freshBackupGate(
       `storage ${id} does not accept backups (its content types are ${storage.content.join(', ')})`,
       fix,
     );
-  const missing = excludedDataPaths(view, node);
-  const without = `/etc/vzdump.conf on ${node} excludes ${missing.join(', ')} from every backup`;
-  if (missing.length > 0 && !failover.acceptLoss.includes('exclude-path'))
-    return fail(
-      'backup',
-      `${without}, so the copy would lack that data`,
-      `remove the path from exclude-path; if ${name} has no important data there, set failover.acceptLoss: [exclude-path]`,
-    );
   const lost = backupAtRiskOfPruning(record, backups);
   if (lost !== null)
     return fail(
@@ -68,10 +46,7 @@ export function freshBackupGate(
       `after a fresh backup, the retention of ${id} would prune ${lost.volid}, which is the last backup from before the outage and cannot be protected (${lost.why})`,
       `protect that backup in Proxmox VE, or raise the retention of ${id} by one`,
     );
-  const made = pass(
-    'backup',
-    `a fresh backup will be created on ${id} once the guest is stopped${missing.length === 0 ? '' : `; ${without}, which the inventory accepts`}`,
-  );
+  const made = pass('backup', `a fresh backup will be created on ${id} once the guest is stopped`);
   const full = backupSpaceProblem(view, id, current, backups);
   return full === null
     ? made

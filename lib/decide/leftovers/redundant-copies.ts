@@ -3,34 +3,22 @@
  * ProxWarden stopped such a copy, backed it up completely, and restored the next copy from that backup, as the next
  * copy's lineage line records; and it has not been used since. Copies left on a failed node never qualify. Pure.
  */
-import { keyRule } from '../../model/cluster/config-keys.ts';
 import { BACKUP_SNAPSHOT } from '../../model/cluster/backup-lock.ts';
 import { isTask } from '../../model/cluster/guest-kind.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { lineageMatchesGuest, type Lineage } from '../../model/copies/lineage.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
-import { isTransientPath } from '../backups/fresh-backup.ts';
 import { isSameLocation } from '../copies/clusters-and-vmids.ts';
 import { tookOverFrom, type Copies } from '../copies/find-copies.ts';
-import { mountEntryDataSource, isDiskDevice } from '../target/host-data.ts';
+import { backupOmissions } from '../target/omissions.ts';
 
-/**
- * Names the guest's data that no backup contains; empty: backups are complete. `leftOut`: the node's `exclude-path`.
- */
-export function dataNotInBackup(
-  { mounts, unused = [], raw, devices }: Pick<ArchivedConfig, 'mounts' | 'unused' | 'raw' | 'devices'>,
-  leftOut: readonly string[],
-): string[] {
+/** Names the guest's data that no backup contains; empty: backups are complete. */
+export function dataNotInBackup(config: ArchivedConfig): string[] {
   return [
-    ...[...mounts, ...unused].filter((m) => !m.backup).map(({ key }) => key),
-    ...raw
-      .filter(
-        ({ key, value }) => keyRule('lxc', key)?.mounts === true && mountEntryDataSource(value) !== null,
-      )
-      .map(({ key }) => key),
-    ...devices.filter(({ path }) => isDiskDevice(path)).map(({ key }) => key),
-    ...leftOut.filter((path) => !isTransientPath(path)),
+    ...backupOmissions(config).map(({ kind, key, source }) => (kind === 'path' ? source : key)),
+    // The backup has the data of such a disk, but the copy gets a volume in its place.
+    ...config.mounts.filter(({ dumped }) => dumped).map(({ key }) => key),
   ];
 }
 
@@ -54,7 +42,7 @@ export function whyNotRedundant(input: RedundancyInput): string | null {
   const unused = old.phase === 'restored';
   const next = unused ? null : fullSuccessorOf(input, old);
   if (next === null && !unused) return 'it may contain data written after its last backup';
-  const missing = dataNotInBackup(detail.config, []);
+  const missing = dataNotInBackup(detail.config);
   if (missing.length > 0) return `no backup contains its ${missing.join(', ')}`;
   if (snapshots.length > 0) return `it has snapshots (${snapshots.join(', ')})`;
   // A node forgets old tasks. If the task of the backup (or restore) is missing from its list, later ones may be,

@@ -19,8 +19,9 @@ import {
   type RestorePrivileges,
   type RestoreTarget,
 } from './issue.ts';
+import { isGranted } from '../../model/cluster/roles.ts';
 
-export function acceptLossHint(key: string): string {
+function acceptLossHint(key: string): string {
   return `set failover.acceptLoss: [${key}] to accept a copy without it`;
 }
 
@@ -31,10 +32,10 @@ export function deviceIssues(
   { mappingGrants }: RestorePrivileges,
 ): RestoreIssue[] {
   const denied = requiredMappingPaths(devices, acceptLoss).filter(
-    (path) => mappingGrants?.some((grant) => grant === '/' || `${path}/`.startsWith(`${grant}/`)) === false,
+    (path) => mappingGrants !== undefined && !isGranted(mappingGrants, path),
   );
   return [
-    ...devices.map((device) => deviceIssue(device, acceptLoss)),
+    ...devices.flatMap((device) => deviceIssue(device, acceptLoss) ?? []),
     ...[...new Set(denied)].map((path) =>
       blockingIssue(
         `the restore needs Mapping.Use on ${path}, which the token lacks`,
@@ -44,7 +45,7 @@ export function deviceIssues(
   ];
 }
 
-function deviceIssue(device: Device, acceptLoss: readonly string[]): RestoreIssue {
+function deviceIssue(device: Device, acceptLoss: readonly string[]): RestoreIssue | null {
   const { key, path } = device;
   if (isDeletedFromCopy(device, acceptLoss))
     return lossIssue(`${key} (${path}) is removed from the copy`, null);
@@ -54,11 +55,8 @@ function deviceIssue(device: Device, acceptLoss: readonly string[]): RestoreIssu
       null,
     );
   const mapping = mappingOf(device);
-  if (mapping?.type === 'dir')
-    return lossIssue(
-      `${key} shares the directory ${mapping.id}, which is not backed up, so the copy gets the target's directory`,
-      null,
-    );
+  // The data of a shared directory is among the backup's omissions.
+  if (mapping?.type === 'dir') return null;
   if (mapping !== null)
     return lossIssue(
       `${key} uses a resource mapping, so the copy starts only on a node that has a device in that mapping`,

@@ -59,7 +59,14 @@ export function requiredDiskBytes(
   const { backup } = content;
   // Nothing reports the use of a passed-through disk, and only an archive's size is a measure of it.
   const passedBytes = volumeBytes({ mounts: saved.filter((disk) => disk.dumped && isHere(disk)) }) ?? 0;
-  if (backup === null || !saved.every(isHere)) return used ?? passedBytes;
+  if (backup === null) return used ?? passedBytes;
+  if (!saved.every(isHere)) {
+    // An archive has no more than the data of all volumes, so what the other volumes can't contain goes here.
+    const rest = isPbsSnapshot(backup.volid)
+      ? 0
+      : backup.size - maxContentBytes(saved.filter((disk) => !isHere(disk)));
+    return Math.max(used ?? passedBytes, rest);
+  }
   const unpacked = saved.some(isOnZfs) && !isCompressing(storage) ? (backup.unpackedBytes ?? 0) : 0;
   if (!isPbsSnapshot(backup.volid)) return Math.max(backup.size, used ?? 0, unpacked);
   // A backup server lists a VM's nominal size, and a container's uncompressed data, including the holes of sparse

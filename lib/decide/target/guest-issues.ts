@@ -16,8 +16,9 @@ import {
   type RestorePrivileges,
   type RestoreTarget,
 } from './issue.ts';
-import { explicitMounts } from './mounts.ts';
-import { mountEntryDataSource, isDiskDevice } from './host-data.ts';
+import { explicitMounts, mountValue } from './mounts.ts';
+import { backupOmissions, isDiskDevice, omissionIssue, type Omission } from './omissions.ts';
+import { shellWord } from '../../util/text.ts';
 import { vmIssues } from './vm-issues.ts';
 
 /** The facts about one node of a view. `reserved`: bytes reserved there for other copies. */
@@ -121,9 +122,9 @@ export function guestIssues(
           ),
         ]
       : []),
-    ...archived.mounts.flatMap((mount) => mountIssues(guest, mount, token)),
+    ...archived.mounts.flatMap((mount) => mountIssues(guest, mount)),
+    ...backupOmissions(archived).flatMap((omission) => dataIssue(guest, archived, omission) ?? []),
     ...rawIssues(guest, archived, token),
-    ...diskIssues(guest, archived),
     ...(token ? rootOnlySettingIssues(archived) : []),
   ];
 }
@@ -136,83 +137,92 @@ function namesDisks({ failover }: RestoredGuest, archived: ArchivedConfig): bool
   return !barred && explicitMounts(failover, archived) !== null;
 }
 
-/** The issue for data that no backup contains: a loss if the inventory accepts it by name, otherwise a blocker. */
-function notBackedUpIssue(guest: RestoredGuest, name: string, what: string, fix: string): RestoreIssue {
-  return guest.failover.acceptLoss.includes(name)
-    ? lossIssue(what, null)
-    : blockingIssue(what, `${fix}; or set failover.acceptLoss: [${name}] to accept the loss`);
-}
-
-function mountIssues(guest: RestoredGuest, mount: Mount, token: boolean): RestoreIssue[] {
-  const { key, kind, source, path } = mount;
-  const { vmid } = guest;
-  const name = key === 'rootfs' ? key : `${key} (${path})`;
-  if (kind === 'volume') {
-    const found: RestoreIssue[] = [];
-    if (mount.bytes === null)
-      found.push(
-        blockingIssue(
-          `${name} has no size in the config, so Proxmox VE cannot recreate the disk`,
-          `run \`pct rescan --vmid ${vmid}\` on its node, then create a new backup`,
-        ),
-      );
-    if (!mount.backup)
-      found.push(
-        notBackedUpIssue(
-          guest,
-          key,
-          `${name} is excluded from backups, so the copy gets an empty disk there`,
-          `set backup=1 on ${key} and create a new backup`,
-        ),
-      );
-    return found;
-  }
-  // `shared=1` declares that every node has the directory, and a restore by root shell keeps the bind mount.
-  if (!token && kind === 'bind' && key !== 'rootfs' && mount.options['shared'] === '1') return [];
-  const bound = kind === 'device' ? `the node's device ${source}` : `a bind mount of the node's ${source}`;
-  if (key === 'rootfs')
+function mountIssues({ vmid }: RestoredGuest, mount: Mount): RestoreIssue[] {
+  if (mount.kind === 'volume' && mount.bytes === null)
     return [
       blockingIssue(
-        `the root disk is ${bound}, which Proxmox VE does not restore`,
-        'move the root disk to a storage',
+        `${mountName(mount)} has no size in the config, so Proxmox VE cannot recreate the disk`,
+        `run \`pct rescan --vmid ${vmid}\` on its node, then create a new backup`,
       ),
     ];
-  return token
+  return mount.kind !== 'volume' && mount.key === 'rootfs'
     ? [
-        notBackedUpIssue(
-          guest,
-          key,
-          `${name} is ${bound}, which is not backed up and which a token cannot restore${guest.failover.acceptLoss.includes(key) ? ', so the copy starts without it' : ''}`,
-          'set failover.restoreVia: shell',
+        blockingIssue(
+          `the root disk is ${hostMountText(mount)}, which Proxmox VE does not restore`,
+          'move the root disk to a storage',
         ),
       ]
-    : [
-        notBackedUpIssue(
-          guest,
-          key,
-          `${name} is ${bound}, which is not backed up; ${hostPathText(source)}`,
-          kind === 'bind'
-            ? `if every target node has the same data at ${source}, set shared=1 on ${key} and create a new backup`
-            : `provide the same data at ${source} on every target node`,
-        ),
-      ];
+    : [];
+}
+
+function mountName({ key, path }: Mount): string {
+  return key === 'rootfs' ? key : `${key} (${path})`;
+}
+
+function hostMountText({ kind, source }: Mount): string {
+  return kind === 'device' ? `the node's device ${source}` : `a bind mount of the node's ${source}`;
+}
+
+/** What a copy has in place of data that no backup contains; null: it lacks nothing that the original uses. */
+function dataIssue(
+  guest: RestoredGuest,
+  { mounts }: ArchivedConfig,
+  omission: Omission,
+): RestoreIssue | null {
+  const { kind, key, source, by = '' } = omission;
+  const { acceptLoss, restoreVia } = guest.failover;
+  const issue = (what: string, fix: string): RestoreIssue => omissionIssue(omission, acceptLoss, what, fix);
+  const mount = mounts.find((each) => each.key === key);
+  if (kind === 'path')
+    return issue(
+      `${by} excludes ${source} from every backup, so the copy lacks that data`,
+      'remove the path from exclude-path there and create a new backup',
+    );
+  if (kind === 'device')
+    return issue(
+      `${key} is the node's disk ${source}, which is not backed up; ${hostPathText(source)}`,
+      `provide the same data at ${source} on every target node`,
+    );
+  if (kind === 'raw-mount')
+    return restoreVia === 'api'
+      ? issue(
+          `the raw line ${key} mounts ${source}, which is not backed up and which a token cannot restore, so the copy starts without it`,
+          'set failover.restoreVia: shell',
+        )
+      : issue(
+          `the raw line ${key} mounts ${source}, which is not backed up; ${hostPathText(source)}`,
+          'provide the same data at that path on every target node',
+        );
+  if (mount === undefined || key === 'rootfs') return null;
+  if (kind === 'volume')
+    return issue(
+      `${mountName(mount)} is excluded from backups, so the copy gets an empty disk there`,
+      `set backup=1 on ${key} and create a new backup`,
+    );
+  // `shared=1` declares that every node has the directory, and a restore by root shell keeps the bind mount.
+  const isShared = mount.kind === 'bind' && mount.options['shared'] === '1';
+  const marked = mountValue({ ...mount, options: { ...mount.options, shared: '1' } }, '');
+  const share = `if every target node has the same data at ${source}, as with a NAS share, run \`pct set ${guest.vmid} --${key} ${shellWord(marked)}\` on its node`;
+  const what = `${mountName(mount)} is ${hostMountText(mount)}, which is not backed up`;
+  if (restoreVia === 'api')
+    return issue(
+      `${what} and which a token cannot restore${acceptLoss.includes(key) ? ', so the copy starts without it' : ''}`,
+      mount.kind === 'bind' && !isShared
+        ? `${share}, create a new backup and set failover.restoreVia: shell`
+        : 'set failover.restoreVia: shell',
+    );
+  if (isShared) return null;
+  return issue(
+    `${what}; ${hostPathText(source)}`,
+    mount.kind === 'bind'
+      ? `${share} and create a new backup`
+      : `provide the same data at ${source} on every target node`,
+  );
 }
 
 /** Issues of raw lines: a restore by token drops them with a warning (`WARNINGS: 1`), one by root keeps them. */
 function rawIssues(guest: RestoredGuest, { raw }: ArchivedConfig, token: boolean): RestoreIssue[] {
   const found: RestoreIssue[] = [];
-  for (const { key, value } of raw) {
-    const data = key === 'lxc.mount.entry' ? mountEntryDataSource(value) : null;
-    if (data === null) continue;
-    found.push(
-      notBackedUpIssue(
-        guest,
-        key,
-        `the raw line lxc.mount.entry mounts ${data}, which is not backed up${token ? ' and which a token cannot restore, so the copy starts without it' : `; ${hostPathText(data)}`}`,
-        token ? 'set failover.restoreVia: shell' : 'provide the same data at that path on every target node',
-      ),
-    );
-  }
   const program = raw.filter(({ key, value }) => keyRule('lxc', key)?.startsProgram?.test(value) === false);
   if (token && program.length > 0 && !guest.failover.acceptLoss.includes('lxc.init'))
     found.push(
@@ -239,23 +249,6 @@ function hostPathText(path: string): string {
   return path.startsWith('/')
     ? 'the copy gets the data at that path on the target node'
     : 'the target node mounts it again';
-}
-
-/**
- * Issues of disks that are passed through as devices (`dev0`): every restore keeps them, and on another node they name
- * another disk.
- */
-function diskIssues(guest: RestoredGuest, { devices }: ArchivedConfig): RestoreIssue[] {
-  return devices
-    .filter(({ path }) => isDiskDevice(path))
-    .map(({ key, path }) =>
-      notBackedUpIssue(
-        guest,
-        key,
-        `${key} is the node's disk ${path}, which is not backed up; ${hostPathText(path)}`,
-        `provide the same data at ${path} on every target node`,
-      ),
-    );
 }
 
 /**

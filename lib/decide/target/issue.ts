@@ -17,6 +17,8 @@ export interface RestoreIssue {
    * works as long as the guests there don't use their full limits.
    */
   readonly severity: 'blocks' | 'loses' | 'tight';
+  /** The `acceptLoss` name of the data that no backup contains, if that is the problem. */
+  readonly omits?: string;
 }
 
 /** Why a node can't take the copy. */

@@ -3,6 +3,7 @@ import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts'
 import { choosePlacement, type PlacementInput } from './placement.ts';
 import { guestIssues, UNKNOWN_PRIVILEGES } from './guest-issues.ts';
 import type { RestoreIssue } from './issue.ts';
+import { backupOmissions } from './omissions.ts';
 
 export interface ManualPlacement {
   /** The guest's entry for this restore: without `start`, volumes that are in no backup may be empty. */
@@ -39,7 +40,9 @@ export function placeManualRestore(input: PlacementInput, start: boolean): Manua
 }
 
 function acceptingEmptyVolumes({ guest, config }: PlacementInput): ProtectedGuest {
-  const volumes = (config?.mounts ?? []).filter(({ kind }) => kind === 'volume').map(({ key }) => key);
+  const volumes = (config === null ? [] : backupOmissions(config))
+    .filter(({ kind }) => kind === 'volume' || kind === 'path' || kind === 'share')
+    .map(({ name }) => name);
   const acceptLoss = [...guest.failover.acceptLoss, ...volumes];
   return { ...guest, failover: { ...guest.failover, acceptLoss } };
 }

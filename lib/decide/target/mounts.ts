@@ -39,7 +39,10 @@ export function explicitMounts(
 }
 
 /** The value of a mount point, `big:8,mp=/data,backup=1`: `storage:GiB` makes a new volume of that size. */
-function mountValue({ key, kind, source, path, bytes, backup, options }: Mount, storage: string): string {
+export function mountValue(
+  { key, kind, source, path, bytes, backup, options }: Mount,
+  storage: string,
+): string {
   const volume = kind === 'volume' ? `${storage}:${formatGib(bytes ?? 0)}` : source;
   const rest = Object.entries(options).map(([name, value]) => `${name}=${value}`);
   return [

@@ -6,15 +6,15 @@ import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { antiAffinityConflict, type OccupiedNode } from './anti-affinity.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { BackupView, StorageView } from '../../model/cluster/storage.ts';
-import type { Copy } from '../../model/decision.ts';
-import { clustersOf, guestForCluster, guestForTarget, isSameLocation } from '../copies/clusters-and-vmids.ts';
+import type { Copy, FormerDisks } from '../../model/decision.ts';
+import { clustersOf, guestForCluster, isSameLocation } from '../copies/clusters-and-vmids.ts';
 import type { Reservations } from '../../model/copies/pending-copy.ts';
 import { deviceKey, diskKey, memoryKey, diskNeedKey, usedMemoryKey } from './reservations.ts';
 import { guestIssues, restoreTarget, UNKNOWN_PRIVILEGES } from './guest-issues.ts';
 import type { Blocker, RestoreIssue, RestorePrivileges } from './issue.ts';
 import { compressedVolumeIssues } from './compressed-volumes.ts';
 import { targetIssues } from './node-issues.ts';
-import { requiredBytesOn, resourceDemandOf, usedMemory } from './resource-demand.ts';
+import { layoutOn, requiredBytesOn, resourceDemandOf, usedMemory } from './resource-demand.ts';
 import type { HomeTarget } from './home-target.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
 import { bridgeIssues, originOf, planBridges, type ConfigOrigin } from './bridges.ts';
@@ -38,6 +38,8 @@ export interface PlacementInput {
   readonly vmidIn: (cluster: string) => number | null;
   /** The retired copy with that vmid that is replaced; null or undefined: there is none. */
   readonly over?: Copy | null;
+  /** The layout that the copy gets on the home node; undefined: unknown. */
+  readonly former?: FormerDisks | undefined;
   readonly reserved: Reservations;
   /** Nodes that other members of the guest's `keepApart` groups use. */
   readonly apart: readonly OccupiedNode[];
@@ -178,7 +180,8 @@ function issuesOnTarget({ cluster, node }: Target, input: PlacementInput): Resto
   });
   const { vmid, type } = input.current;
   const sourceNode = cluster === input.current.cluster ? input.current.node : undefined;
-  const own = { ...guestForTarget(guest, { cluster, node }), vmid, type, sourceNode };
+  const layout = layoutOn(input, { cluster, node });
+  const own = { ...layout.guest, vmid, type, sourceNode };
   const needs = {
     memory,
     memoryUsed: usedMemory(input),
@@ -199,6 +202,7 @@ function issuesOnTarget({ cluster, node }: Target, input: PlacementInput): Resto
     ...(bridges === null || input.isMade === true
       ? (bridges?.issues ?? [])
       : bridgeIssues(guest, bridges, view)),
+    ...layout.issues,
     ...targetIssues(own, bridges?.config ?? null, there, needs),
     ...compressedVolumeIssues(own, config, there.storages, input.backup),
   ];

@@ -4,11 +4,12 @@ import type { Target } from '../../model/inventory/inventory.ts';
 import { detailOfCopy, diskUsedBy, memoryUsedBy } from '../../model/cluster/guest-lookup.ts';
 import { exclusiveMappingPaths } from '../../model/cluster/resource-mappings.ts';
 import type { StorageView } from '../../model/cluster/storage.ts';
-import { guestForCluster, guestForTarget } from '../copies/clusters-and-vmids.ts';
+import { guestForCluster } from '../copies/clusters-and-vmids.ts';
 import { requiredDiskBytes, restoredVolumes, type RestoreContent } from './disk-space.ts';
 import { storageForDisk } from './mounts.ts';
 import type { PlacementInput } from './placement.ts';
 import { diskNeedKey } from './reservations.ts';
+import { diskLayout, type DiskLayout } from './disk-layout.ts';
 
 /**
  * The capacity that a copy will use on its target: memory up to its limit, and disks up to their size, not the
@@ -16,7 +17,7 @@ import { diskNeedKey } from './reservations.ts';
  */
 export function resourceDemandOf(input: PlacementInput, { cluster, node }: Target): ResourceDemand {
   const { guest, current, memory, config, observation, reserved } = input;
-  const { failover } = guestForTarget(guest, { cluster, node });
+  const { failover } = layoutOn(input, { cluster, node }).guest;
   const disks: Record<string, number> = {};
   for (const { key, bytes } of restoredVolumes(config)) {
     const storage = storageForDisk(failover, key);
@@ -40,6 +41,10 @@ export function resourceDemandOf(input: PlacementInput, { cluster, node }: Targe
   };
 }
 
+export function layoutOn(input: PlacementInput, target: Target): DiskLayout {
+  return diskLayout(input, target, input.observation.clusters[target.cluster]);
+}
+
 export function usedMemory({ current, observation, memoryUsed }: PlacementInput): number | null {
   return memoryUsedBy(observation.clusters[current.cluster], current) ?? memoryUsed ?? null;
 }
@@ -54,10 +59,10 @@ export function restoreContentOf({ backup, current, observation, diskUsed }: Pla
  * disks.
  */
 export function requiredBytesOn(cluster: string, storage: StorageView, input: PlacementInput): number {
-  const { guest, config, observation, over = null } = input;
+  const { config, observation, over = null } = input;
   const need = requiredDiskBytes(
     storage,
-    guestForTarget(guest, { cluster, node: storage.node }).failover,
+    layoutOn(input, { cluster, node: storage.node }).guest.failover,
     config,
     restoreContentOf(input),
   );

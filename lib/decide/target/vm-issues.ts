@@ -4,8 +4,9 @@
  * Pure.
  */
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
-import { acceptLossHint, deviceIssues } from './device-issues.ts';
+import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
+import { deviceIssues } from './device-issues.ts';
+import { backupOmissions, omissionIssue, type Omission } from './omissions.ts';
 import { blockingIssue, lossIssue, type RestoreIssue, type RestorePrivileges } from './issue.ts';
 
 type RestoredGuest = Pick<ProtectedGuest, 'vmid'> & {
@@ -64,7 +65,15 @@ export function vmIssues(
           ),
         ]
       : []),
-    ...mounts.filter(({ backup }) => !backup).map((disk) => diskIssue(disk, failover.acceptLoss)),
+    ...mounts
+      .filter(({ dumped }) => dumped)
+      .map(({ key }) =>
+        lossIssue(
+          `${key} is a passed-through disk; the copy gets its data on a volume of the same size`,
+          null,
+        ),
+      ),
+    ...backupOmissions(config).flatMap((omission) => dataIssue(omission, failover.acceptLoss) ?? []),
     ...deviceIssues(devices, failover.acceptLoss, rights),
     ...(hookscript === null && vm?.args == null
       ? []
@@ -77,19 +86,26 @@ export function vmIssues(
   ];
 }
 
-/** The issue of a disk that is excluded from backups, or passed through. */
-function diskIssue({ key, kind, dumped }: Mount, acceptLoss: readonly string[]): RestoreIssue {
-  if (dumped)
-    return lossIssue(
-      `${key} is a passed-through disk; the copy gets its data on a volume of the same size`,
-      null,
+/** What a copy has in place of data that no backup contains; null: nothing, or `deviceIssues` reports it. */
+function dataIssue(omission: Omission, acceptLoss: readonly string[]): RestoreIssue | null {
+  const { kind, key, source } = omission;
+  const issue = (what: string, fix: string | null): RestoreIssue =>
+    omissionIssue(omission, acceptLoss, what, fix);
+  if (kind === 'volume')
+    return issue(
+      `${key} is excluded from backups, so the copy lacks that disk`,
+      `remove backup=0 from ${key} and create a new backup`,
     );
-  if (acceptLoss.includes(key))
-    return lossIssue(`${key} is excluded from backups, so the copy lacks that disk`, null);
-  return kind === 'device'
-    ? blockingIssue(`${key} is a passed-through disk, which stays with its node`, acceptLossHint(key))
-    : blockingIssue(
-        `${key} is excluded from backups, so the copy would lack that disk`,
-        `remove backup=0 from ${key} and create a new backup; or ${acceptLossHint(key)}`,
-      );
+  if (kind === 'mount') return issue(`${key} is a passed-through disk, which stays with its node`, null);
+  if (kind !== 'share' || acceptLoss.includes(key)) return null;
+  const found = issue(
+    `${key} shares the directory ${source}, which is not backed up, so the copy gets the target's directory`,
+    null,
+  );
+  return found.fix === null
+    ? found
+    : {
+        ...found,
+        fix: `if every target node has the same data there, as with a NAS share, set failover.acceptLoss: [${omission.name}]; for a copy without the share, set failover.acceptLoss: [${key}]`,
+      };
 }

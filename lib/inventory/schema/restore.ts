@@ -36,7 +36,9 @@ const restoreStorage = z.union([
 export const restoreShape = {
   restoreStorage: restoreStorage
     .optional()
-    .describe('Storage for the copy’s disks, or one storage per mount point. Required for mode protect.')
+    .describe(
+      'Storage for the copy’s disks, or one storage per mount point. A volume that is not on the root disk’s storage stays on its own. Required for mode protect.',
+    )
     .meta({ written: ['local-lvm', { rootfs: 'local-lvm', mp0: 'big' }] }),
   restoreStorageIn: z
     .record(f.clusterName, restoreStorage)
@@ -58,9 +60,9 @@ export const restoreShape = {
     .array(
       f.text(
         new RegExp(
-          `^((${NUMBERED_LOSSES.join('|')})(0|[1-9]\\d{0,2})|cicustom|lxc\\.init|lxc\\.mount\\.entry|exclude-path)$`,
+          `^((${NUMBERED_LOSSES.join('|')})(0|[1-9]\\d{0,2})|virtiofs\\d{1,3}-data|cicustom|lxc\\.init|lxc\\.mount\\.entry|exclude-path)$`,
         ),
-        'a mount point (mp0), a disk (scsi1), a device (dev0, usb0, hostpci0, virtiofs0), cicustom, lxc.init, lxc.mount.entry or exclude-path',
+        'a mount point (mp0), a disk (scsi1), a device (dev0, usb0, hostpci0, virtiofs0), virtiofs0-data, cicustom, lxc.init, lxc.mount.entry or exclude-path',
         'mp0',
       ),
     )

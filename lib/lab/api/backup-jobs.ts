@@ -53,6 +53,7 @@ function list({ world }: Call): unknown {
     ...(job.node === undefined ? {} : { node: job.node }),
     ...(job.prune === undefined ? {} : { 'prune-backups': retentionReply(job.prune) }),
     ...job.others,
+    ...(job.others?.['exclude-path'] === undefined ? {} : { 'exclude-path': [job.others['exclude-path']] }),
   }));
 }
 

@@ -126,9 +126,10 @@ const RAW_LINES: Rows = [
   ['lxc.init.cwd', { ...LEFT_BEHIND, startsProgram: /^\/?$/ }],
   ['lxc.init.gid lxc.init.groups lxc.init.uid', { ...LEFT_BEHIND, startsProgram: /^0?$/ }],
   [
-    'lxc.mount lxc.mount.entry lxc.mount.fstab lxc.rootfs.mount lxc.rootfs.options lxc.rootfs.path',
+    'lxc.mount lxc.mount.entry lxc.mount.fstab lxc.rootfs.path',
     { ...unchecked('the path that it names', /^(?!.*\boptional\b)/), ...LEFT_BEHIND, mounts: true },
   ],
+  ['lxc.rootfs.mount lxc.rootfs.options', { ...unchecked('the path that it names'), ...LEFT_BEHIND }],
   [
     `lxc.hook.autodev lxc.hook.clone lxc.hook.destroy lxc.hook.mount lxc.hook.post-stop lxc.hook.pre-mount lxc.hook.pre-start
      lxc.hook.stop lxc.include lxc.seccomp.notify.proxy lxc.seccomp.profile`,

@@ -54,6 +54,8 @@ const VmConfig = z.object({
   media: z.array(z.object({ key: z.string(), source: z.string() })),
   /** The VM has a cloud-init drive; undefined: read by a release that did not record this. */
   cloudInit: z.boolean().optional(),
+  /** The storage of that drive. */
+  cloudInitStorage: z.string().optional(),
   /** The volume IDs of the cloud-init snippets that a start reads; absent: none. */
   snippets: z.array(z.string()).optional(),
   /** Sockets times cores; absent: 1. */
@@ -88,6 +90,8 @@ export const ArchivedConfig = z.object({
   nets: z.array(Net),
   /** Keys that are unknown, or whose needs the API does not show (config-keys.ts); absent: none. */
   unchecked: z.array(z.string()).optional(),
+  /** The paths that vzdump excludes, and the file or job that sets each. Only an observation has them; absent: none. */
+  excluded: z.array(z.object({ path: z.string(), by: z.string() })).optional(),
   /** Absent: the guest is a container. */
   vm: VmConfig.optional(),
 });

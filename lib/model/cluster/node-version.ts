@@ -3,10 +3,26 @@
  */
 import * as z from 'zod';
 
+/** The `exclude-path` of a node's /etc/vzdump.conf, and of the cluster's backup jobs with the guests that they cover. */
+const Exclusions = z.object({
+  paths: z.array(z.string()),
+  jobs: z.array(
+    z.object({
+      id: z.string(),
+      storage: z.string().nullable(),
+      vmids: z.array(z.number().int()),
+      paths: z.array(z.string()),
+    }),
+  ),
+});
+export type Exclusions = z.infer<typeof Exclusions>;
+
 export const NodeVersion = z.object({
   text: z.string(),
   readAt: z.number(),
   zone: z.string().optional(),
   /** The bridges that have a port; undefined: not read. */
   uplinks: z.array(z.string()).optional(),
+  /** Absent: there are none, or they were not read. */
+  exclusions: Exclusions.optional(),
 });

@@ -215,6 +215,8 @@ export const ClusterView = z.object({
   mayNameDisks: z.boolean().nullable().default(null),
   /** The paths on which the token has Mapping.Use; undefined: not read. */
   mappingGrants: z.array(z.string()).optional(),
+  /** The same for Datastore.AllocateSpace. */
+  spaceGrants: z.array(z.string()).optional(),
   /**
    * The token lacks VM.Config.Network on `/vms`, which a restore onto another bridge needs. Absent: it has it, or
    * unknown.

@@ -36,6 +36,9 @@ export const ROLE_PRIVILEGES = {
   ProxWardenBridges: {
     'VM.Config.Network': 'connect a copy to the bridge of its node',
   },
+  ProxWardenDisks: {
+    'VM.Config.Disk': 'restore each volume to its own storage',
+  },
   ProxWardenStore: {
     'Datastore.Audit': 'list backups and free space',
     'Datastore.AllocateSpace': 'write backups and disks',
@@ -82,6 +85,8 @@ export interface OptionalRoles {
   readonly isPaired?: boolean;
   /** A copy may need other bridges than its backup has. */
   readonly changesBridges?: boolean;
+  /** A container has volumes on several storages. */
+  readonly namesDisks?: boolean;
 }
 
 export interface Grant {
@@ -98,7 +103,7 @@ export interface Grant {
 export function grantsFor(
   storages: readonly string[],
   zones: readonly string[] = [],
-  { isPaired = false, changesBridges = false }: OptionalRoles = {},
+  { isPaired = false, changesBridges = false, namesDisks = false }: OptionalRoles = {},
 ): Grant[] {
   const places: readonly (readonly [string, Role])[] = [
     ['/', 'ProxWardenSee'],
@@ -108,6 +113,7 @@ export function grantsFor(
     ['/vms', 'ProxWarden'],
     ['/vms', 'ProxWardenVm'],
     ...(changesBridges ? [['/vms', 'ProxWardenBridges'] as const] : []),
+    ...(namesDisks ? [['/vms', 'ProxWardenDisks'] as const] : []),
     ...[...new Set(storages)].map((storage) => [`/storage/${storage}`, 'ProxWardenStore'] as const),
     ...['localnetwork', ...zones].map((zone) => [`/sdn/zones/${zone}`, 'PVESDNUser'] as const),
     ['/mapping', 'PVEMappingUser'],
@@ -115,6 +121,16 @@ export function grantsFor(
   ];
   // Without propagation this role only allows HA entries, and gives nobody a shell.
   return places.map(([path, role]) => ({ path, role, propagate: role !== 'ProxWardenGuard' }));
+}
+
+/** The paths on which the privilege is granted. */
+export function pathsWith(granted: Readonly<Record<string, readonly string[]>>, privilege: string): string[] {
+  return Object.keys(granted).filter((path) => granted[path]?.includes(privilege));
+}
+
+/** Whether a privilege that is granted on these paths applies to `path`. */
+export function isGranted(grants: readonly string[], path: string): boolean {
+  return grants.some((grant) => grant === '/' || `${path}/`.startsWith(`${grant}/`));
 }
 
 /** The command that grants a role at a path to a user and its token. A token has only the privileges that both have. */
@@ -132,9 +148,9 @@ export function aclCommand(path: string, role: string, who: string): string {
  */
 export function grantCommand(path: string, anyOf: readonly string[], who: string): string {
   const ownRole = Object.entries(ROLE_PRIVILEGES).flatMap(([role, held]) => {
-    // The drill role is only for its pool, and most clusters lack the role for bridges.
+    // The drill role is only for its pool, and most clusters lack the roles for bridges and disks.
     const privilege =
-      role === 'ProxWardenDrill' || role === 'ProxWardenBridges'
+      role === 'ProxWardenDrill' || role === 'ProxWardenBridges' || role === 'ProxWardenDisks'
         ? undefined
         : anyOf.find((name) => name in held);
     return privilege === undefined ? [] : [{ role, privilege }];

@@ -118,6 +118,8 @@ export interface BackupJob {
   readonly retention: Retention | null;
   /** The vmids of the guests that the job backs up. */
   readonly guests: readonly number[];
+  /** The keys that are unknown, or whose effect the API does not show (job-keys.ts); absent: none. */
+  readonly unchecked?: readonly string[];
 }
 
 /** A new backup job, or a change of one. */

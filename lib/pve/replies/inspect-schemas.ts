@@ -3,10 +3,10 @@ import * as z from 'zod';
 import { lenient, listOf, omitted } from './reply.ts';
 import { flag, integer, nodeName, number, seconds, text } from './scalars.ts';
 
-/** In the schema this is a list; 9.1 returns comma-separated text. */
-export const VzdumpDefaultsReply = z.looseObject({
-  'exclude-path': omitted(z.union([text, z.array(text)])),
-});
+/** In the schema this is a list. 9.1 returns the defaults as comma-separated text, and older jobs have NUL between. */
+const excludePath = omitted(z.union([text, z.array(text)]));
+
+export const VzdumpDefaultsReply = z.looseObject({ 'exclude-path': excludePath });
 
 /** A backup; without notes the field is missing, or empty. */
 export const VolumeReply = z.looseObject({ notes: omitted(text, '') });
@@ -45,6 +45,7 @@ export const BackupJobsReply = listOf(
     mode: omitted(text),
     vmid: omitted(text),
     exclude: omitted(text),
+    'exclude-path': excludePath,
     pool: omitted(text),
     node: omitted(text),
     'prune-backups': omitted(Retention),

@@ -5,6 +5,7 @@ import { keyPrefixes, keyRule } from '../../model/cluster/config-keys.ts';
 import { RANDOM_DEVICE } from '../../model/cluster/resource-mappings.ts';
 import type { GuestConfig } from './parse.ts';
 import { isOn } from './scalars.ts';
+import { storageOf } from '../../model/cluster/volid.ts';
 
 const DISKS = keyPrefixes('qemu', ({ part }) => part === 'disk');
 const DEVICES = keyPrefixes('qemu', ({ part }) => part === 'device');
@@ -22,7 +23,8 @@ export function vmFacts({ values }: Pick<GuestConfig, 'values'>): ArchivedConfig
     const given = parsePropertyString(values[key] ?? '');
     return given[name] ?? given['volume'] ?? null;
   };
-  const cloudInit = drives.some(({ volume }) => CLOUD_INIT.test(volume));
+  const cloudInitDrive = drives.find(({ volume }) => CLOUD_INIT.test(volume));
+  const cloudInit = cloudInitDrive !== undefined;
   const snippets = cloudInit
     ? [...new Set(Object.values(parsePropertyString(values['cicustom'] ?? '')))]
     : [];
@@ -55,6 +57,7 @@ export function vmFacts({ values }: Pick<GuestConfig, 'values'>): ArchivedConfig
         .filter(({ media, volume }) => media === 'cdrom' && volume !== 'none' && !CLOUD_INIT.test(volume))
         .map(({ key, volume }) => ({ key, source: volume })),
       cloudInit,
+      ...(cloudInit ? { cloudInitStorage: storageOf(cloudInitDrive.volume) } : {}),
       ...(snippets.length === 0 ? {} : { snippets }),
       ...(cpus > 1 ? { cpus } : {}),
       ...(minMemory > 0 ? { minMemory } : {}),

@@ -13,9 +13,12 @@ import { locationOf } from '../replies/location.ts';
 import * as schemas from '../replies/inspect-schemas.ts';
 import { GuestStatusReply, PermissionsReply, TasksReply, VersionReply } from '../replies/schemas.ts';
 import type { EndpointRotation } from '../http/endpoint-rotation.ts';
+import { jobKeyEffect } from '../../model/cluster/job-keys.ts';
+import type { Exclusions } from '../../model/cluster/node-version.ts';
 
 /** How many tasks are read. A job backs up all its guests in one task; ProxWarden and operators use one per guest. */
 const BACKUP_TASKS_MAX = 10;
+const JOBS_CALL = getCall('reading the backup jobs', null, '/cluster/backup');
 
 /** Each method throws PveError. */
 export interface Inspection extends HardwareInspection {
@@ -45,6 +48,8 @@ export interface Inspection extends HardwareInspection {
   processorFlags(node: string, options?: CallOptions): Promise<string[]>;
   /** Paths that the node's /etc/vzdump.conf excludes from every backup. Needs Datastore.Audit on the storage. */
   excludedPaths(node: string, storage: string, options?: CallOptions): Promise<string[]>;
+  /** The backup jobs that exclude paths. Needs Sys.Audit on `/`. */
+  excludingJobs(options?: CallOptions): Promise<Exclusions['jobs']>;
   /** All lines of a backup's notes, since lists of a Proxmox Backup Server only have the first one. */
   backupNotes(node: string, volid: string, options?: CallOptions): Promise<string>;
   /** Privileges by path; true: they also apply to the paths below it. */
@@ -162,10 +167,21 @@ export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendT
     async excludedPaths(node, storage, options) {
       const where = path('nodes', node, 'vzdump', 'defaults');
       const call = getCall(`reading the backup defaults of ${node}`, node, where, { storage });
-      const paths = (await read(call, schemas.VzdumpDefaultsReply, options))['exclude-path'] ?? [];
-      return (typeof paths === 'string' ? paths.split(',') : paths)
-        .map((candidate) => candidate.trim())
-        .filter((candidate) => candidate !== '');
+      return pathsIn((await read(call, schemas.VzdumpDefaultsReply, options))['exclude-path']);
+    },
+    async excludingJobs(options) {
+      const jobs = await read(JOBS_CALL, schemas.BackupJobsReply, options);
+      // A disabled job counts too, since its backups are still there.
+      return Promise.all(
+        jobs
+          .filter((job) => pathsIn(job['exclude-path']).length > 0)
+          .map(async (job) => ({
+            id: job.id,
+            storage: job.storage ?? null,
+            vmids: [...(await guestsOf(job.id, options))],
+            paths: pathsIn(job['exclude-path']),
+          })),
+      );
     },
     async backupNotes(node, volid, options) {
       const where = path('nodes', node, 'storage', storageOf(volid), 'content', volid);
@@ -196,8 +212,7 @@ export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendT
       return { expires: expire === 0 ? null : expire * 1000, separated: privsep };
     },
     async backupJobs(options) {
-      const call = getCall('reading the backup jobs', null, '/cluster/backup');
-      const jobs = await read(call, schemas.BackupJobsReply, options);
+      const jobs = await read(JOBS_CALL, schemas.BackupJobsReply, options);
       return Promise.all(
         jobs.map(async (job) => ({
           id: job.id,
@@ -212,6 +227,7 @@ export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendT
           ...(job.node === undefined ? {} : { node: job.node }),
           retention: job['prune-backups'] === undefined ? null : retention(job['prune-backups']),
           guests: await guestsOf(job.id, options),
+          ...uncheckedKeys(job),
         })),
       );
     },
@@ -294,4 +310,14 @@ function retention(given: string | Readonly<Record<string, number | boolean>>): 
 
 function vmidsIn(list = ''): number[] {
   return list.split(/[\s,;]+/).flatMap((id) => (/^\d+$/.test(id) ? [Number(id)] : []));
+}
+
+function pathsIn(given: string | readonly string[] = []): string[] {
+  const paths = typeof given === 'string' ? given.replaceAll('\0', ',').split(',') : given;
+  return paths.map((each) => each.trim()).filter((each) => each !== '');
+}
+
+function uncheckedKeys(job: object): Pick<BackupJob, 'unchecked'> {
+  const unchecked = Object.keys(job).filter((key) => (jobKeyEffect(key) ?? 'opaque') === 'opaque');
+  return unchecked.length === 0 ? {} : { unchecked };
 }

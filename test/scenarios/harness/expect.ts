@@ -47,6 +47,17 @@ const checks: readonly (readonly [RegExp, Check])[] = [
     async (s, vmid, storage) => assert.equal((await rootDiskOf(s, vmid)).split(':')[0], storage),
   ],
   [
+    /^storages of (\S+) are (.+)$/,
+    async (s, name, storages) => {
+      const copy = s.labs.running().find(({ hostname }) => hostname === name);
+      const { data } = z
+        .object({ data: z.record(z.string(), z.unknown()) })
+        .parse(await configOf(s, `${copy?.vmid}@${copy?.node}`));
+      const disks = ['rootfs', 'mp0', 'scsi0', 'scsi1'].flatMap((key) => data[key] ?? []);
+      assert.equal(disks.map((disk) => z.string().parse(disk).split(':')[0]).join(' '), storages);
+    },
+  ],
+  [
     /^bridge of (\d+@\S+) (\S+)$/,
     async (s, which, bridge) => {
       const found = guest(s, which);

@@ -11,3 +11,4 @@ guests:
     vmid: 201
     nodes: [pve2, pve3]
     checks: [http: 'http://10.0.0.201/']
+    failover: { acceptLoss: [virtiofs0-data] }

@@ -276,7 +276,7 @@ export const FINDINGS = {
   'backup-old': ['fail', 'the newest backup is older than backup.maxAge'],
   'backup-unusable': ['fail', 'no backup is usable'],
   'backup-damaged': ['warn', 'restores from a backup failed partway'],
-  'backup-leaves-out': ['warn', 'the node excludes paths from every backup'],
+  'backup-leaves-out': ['fail', 'the node or a backup job excludes paths from backups'],
   'backup-passed-disk': ['warn', 'backups include a passed-through disk'],
   'restore-left': ['warn', 'a leftover of an interrupted restore uses space'],
   'drill-left': ['warn', 'a test copy is left over'],

@@ -13,12 +13,23 @@ export interface NotVerified {
 }
 
 export function unverifiedSettings({ clusters }: DoctorContext): NotVerified[] {
-  return clusters.flatMap(({ name: cluster, containers }) =>
+  return clusters.flatMap(({ name: cluster, containers, facts }) =>
     containers
       .filter(({ isProtected }) => isProtected)
       .flatMap((context) => {
         const { name: container, failover } = context.guest;
-        const found = configsOf(context).flatMap((config) => unverifiedKeys(failover, config));
+        const jobs = (facts.jobs ?? []).filter(
+          ({ enabled, guests }) => enabled && context.at !== null && guests.includes(context.at.vmid),
+        );
+        const found = [
+          ...configsOf(context).flatMap((config) => unverifiedKeys(failover, config)),
+          ...jobs.flatMap(({ id, unchecked = [] }) =>
+            unchecked.map((key) => ({
+              key,
+              text: `the backup job ${id} sets ${key}, whose effect on the backups is unknown`,
+            })),
+          ),
+        ];
         const unique = new Map(found.map((entry) => [entry.text, entry]));
         return [...unique.values()].map((entry) => ({ cluster, container, ...entry }));
       }),

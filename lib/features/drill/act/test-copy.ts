@@ -37,7 +37,7 @@ export async function restoreTestCopy(
     verb: 'restore',
     endsWithNode: true,
     work: { storage: backup.storage, bytes: backup.size },
-    ...buildRestoreCall(context, record, copy, backup.archived.config, {
+    ...(await buildRestoreCall(context, record, copy, backup.archived.config, {
       vmid: copy.vmid,
       volid,
       description,
@@ -46,7 +46,7 @@ export async function restoreTestCopy(
       pool: DRILL_POOL,
       // A second Zigbee coordinator would disturb the original's network.
       devices: usbOverrides(backup.archived.config.devices.filter(isUsbKey)),
-    }),
+    })),
   });
   return `${volid} restored on ${copy.node} as ${guestLabel(copy)}, with its network interfaces disconnected`;
 }

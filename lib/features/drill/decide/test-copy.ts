@@ -8,14 +8,14 @@ import { isDeletedFromCopy, isUsbKey } from '../../../model/cluster/resource-map
 import { isPbsSnapshot } from '../../../model/cluster/volid.ts';
 import { listed } from '../../../util/text.ts';
 import { formatSize } from '../../../util/units.ts';
-import { guestForTarget } from '../../../decide/copies/clusters-and-vmids.ts';
+import { backupOmissions } from '../../../decide/target/omissions.ts';
 import { guestIssues } from '../../../decide/target/guest-issues.ts';
 import { freeSpaceReserve, type RestoreContent } from '../../../decide/target/disk-space.ts';
 import { hazardsOf } from './hazards.ts';
 import type { RestoreIssue, RestorePrivileges } from '../../../decide/target/issue.ts';
 import { storageForDisk } from '../../../decide/target/mounts.ts';
 import type { PlacementInput } from '../../../decide/target/placement.ts';
-import { restoreContentOf, resourceDemandOf } from '../../../decide/target/resource-demand.ts';
+import { layoutOn, restoreContentOf, resourceDemandOf } from '../../../decide/target/resource-demand.ts';
 import { diskKey } from '../../../decide/target/reservations.ts';
 
 export interface TestCopy {
@@ -34,7 +34,9 @@ export function testCopyOf(
 ): TestCopy {
   const { devices, mounts, raw } = config;
   const given = [...mounts, ...devices].map(({ key }) => key);
-  const acceptLoss = [...new Set([...guest.failover.acceptLoss, ...given, 'lxc.mount.entry'])];
+  const acceptLoss = [
+    ...new Set([...guest.failover.acceptLoss, ...given, ...backupOmissions(config).map(({ name }) => name)]),
+  ];
   const tested: ProtectedGuest = {
     ...guest,
     failover: { ...guest.failover, restoreVia: 'api', acceptLoss },
@@ -56,6 +58,7 @@ export function testCopyOf(
       ...devices
         .filter((device) => isUsbKey(device) || isDeletedFromCopy(device, acceptLoss))
         .map(({ key }) => key),
+      ...(config.excluded ?? []).map(({ path }) => `the data of ${path}`),
       ...(lines.length === 0 ? [] : [`the raw LXC settings ${lines.join(', ')}`]),
     ],
   };
@@ -66,9 +69,9 @@ export function testCopyOf(
  * must not fill a storage that others need. `copies`: how many will exist at the same time.
  */
 export function capacityProblem(input: PlacementInput, target: Target, copies = 1): string | null {
-  const { guest, config, observation, reserved } = input;
+  const { config, observation, reserved } = input;
   const { cluster, node } = target;
-  const { failover } = guestForTarget(guest, target);
+  const { failover } = layoutOn(input, target).guest;
   const unsized = (config?.mounts ?? []).filter(
     ({ kind, backup, bytes }) => kind === 'volume' && backup && !bytes,
   );

@@ -155,7 +155,7 @@ async function restore(
     },
     previous: backup.archived.description,
   });
-  const request = buildRestoreCall(context, record, copy, backup.archived.config, {
+  const request = await buildRestoreCall(context, record, copy, backup.archived.config, {
     vmid: copy.vmid,
     volid,
     description,

@@ -2,7 +2,7 @@
 import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
 import type { BackupJob, Retention } from '../../../../model/cluster/storage.ts';
 import { noBackupsAdvice } from './empty-list-advice.ts';
-import { excludedDataPaths, backupListProblem } from '../../../../decide/backups/fresh-backup.ts';
+import { backupListProblem } from '../../../../decide/backups/fresh-backup.ts';
 import { findUncoveredCopies, type UncoveredCopy } from '../../../../decide/backups/job-coverage.ts';
 import { passthroughDisks } from './passthrough-disks.ts';
 import { formatDuration } from '../../../../util/units.ts';
@@ -36,7 +36,6 @@ export function checkBackups(context: DoctorContext): DoctorFinding[] {
         ...passed,
         ...(local === true ? [] : checkNewestBackup(guestContext, context.facts, about)),
         ...checkDamagedBackups(guestContext, about),
-        ...checkExcludedPaths(cluster, guestContext, about),
         ...checkBackupJobs(cluster, guestContext, about, gaps.get(name)),
       ];
     });
@@ -105,24 +104,6 @@ function checkNewestBackup(
       `no backup on ${backup.storage} is usable (${backups.length} found): ${reasons.join('; ')}`,
       'fix the cause, then create a new backup:',
       make,
-    ),
-  ];
-}
-
-/** Reports paths excluded from backups. A failed node is unreadable, so its containers recover without them. */
-function checkExcludedPaths(
-  { view }: ClusterContext,
-  { guest, at }: GuestContext,
-  about: Subject,
-): DoctorFinding[] {
-  const paths = view === null || at === null ? [] : excludedDataPaths(view, at.node);
-  if (paths.length === 0 || guest.failover.acceptLoss.includes('exclude-path')) return [];
-  return [
-    finding(
-      'backup-leaves-out',
-      about,
-      `/etc/vzdump.conf on ${at?.node ?? ''} excludes ${listed(paths)} from every backup, so a copy would lack that data`,
-      'edit exclude-path in that file and create a new backup, or accept the loss with failover.acceptLoss: [exclude-path]',
     ),
   ];
 }

@@ -3,7 +3,9 @@ import type { ArchivedConfig } from '../../../../model/cluster/guest-config.ts';
 import { storedKind, type GuestRef } from '../../../../model/cluster/guest-kind.ts';
 import { diskUsedBy, memoryUsedBy } from '../../../../model/cluster/guest-lookup.ts';
 import { guestIssues, restoreTarget } from '../../../../decide/target/guest-issues.ts';
-import { guestForTarget } from '../../../../decide/copies/clusters-and-vmids.ts';
+import { guestForCluster } from '../../../../decide/copies/clusters-and-vmids.ts';
+import { diskLayout, formerDisks } from '../../../../decide/target/disk-layout.ts';
+import { excludedFromBackup } from '../../../../decide/target/omissions.ts';
 import { compressedVolumeIssues } from '../../../../decide/target/compressed-volumes.ts';
 import { targetIssues } from '../../../../decide/target/node-issues.ts';
 import { requiredDiskBytes } from '../../../../decide/target/disk-space.ts';
@@ -49,7 +51,21 @@ function withCurrentVmid({ guest, at }: GuestContext): GuestContext['guest'] & P
 
 function checkGuestIssues({ view }: ClusterContext, context: GuestContext, about: Subject): DoctorFinding[] {
   if (view === null) return [];
-  const issues = configsOf(context).flatMap((config) => guestIssues(withCurrentVmid(context), config, view));
+  const { at, detail, guest } = context;
+  const exclusions = view.nodes.find(({ name }) => name === at?.node)?.version?.exclusions;
+  // The next backup of a job lacks these, even if the newest one is complete.
+  const next =
+    at === null || detail === null || at.type === 'qemu'
+      ? []
+      : [
+          {
+            ...detail.config,
+            excluded: excludedFromBackup(exclusions, at, guestForCluster(guest, at.cluster).backup.storage),
+          },
+        ];
+  const issues = [...configsOf(context), ...next].flatMap((config) =>
+    guestIssues(withCurrentVmid(context), config, view),
+  );
   return uniqueIssues(issues).map((issue) =>
     issueFinding(issue, issue.what, issue.severity === 'blocks', about),
   );
@@ -57,7 +73,7 @@ function checkGuestIssues({ view }: ClusterContext, context: GuestContext, about
 
 /** Reports issues of individual target nodes. They are only warnings if another node can take the guest. */
 function checkTargetIssues(
-  { clusters }: DoctorContext,
+  { clusters, facts }: DoctorContext,
   context: GuestContext,
   about: Subject,
 ): DoctorFinding[] {
@@ -81,11 +97,12 @@ function checkTargetIssues(
     memory: config?.memory ?? context.detail?.memMax ?? null,
     memoryUsed: view === null ? null : memoryUsedBy(view, at),
   };
+  const former = formerDisks(context.home, context.copies.superseded, facts.observation);
   const byIssue = new Map<string, { issue: RestoreIssue; nodes: string[] }>();
   let free = places.length;
   for (const { target, there } of places) {
     const { node } = target;
-    const guest = guestForTarget(context.guest, target);
+    const { guest, issues: moved } = diskLayout({ guest: context.guest, config, former }, target, there);
     const needs: ResourceNeeds = {
       ...memory,
       disk: (storage) => requiredDiskBytes(storage, guest.failover, config, content),
@@ -96,6 +113,7 @@ function checkTargetIssues(
     const bridges = config === null ? null : planBridges(guest, config, origin, target);
     const issues = uniqueIssues([
       ...(bridges === null ? [] : bridgeIssues(guest, bridges, there)),
+      ...moved,
       ...targetIssues(own, bridges?.config ?? null, onNode, needs),
       ...compressedVolumeIssues(own, config, onNode.storages, content.backup),
     ]);
@@ -124,5 +142,6 @@ function issueFinding(issue: RestoreIssue, text: string, fatal: boolean, about: 
       ...finding('restore-loses', about, text, issue.fix),
       level: issue.fix === null ? 'note' : 'warn',
     };
-  return { ...finding('restore-blocked', about, text, issue.fix), level: fatal ? 'fail' : 'warn' };
+  const id = issue.omits === 'exclude-path' ? 'backup-leaves-out' : 'restore-blocked';
+  return { ...finding(id, about, text, issue.fix), level: fatal ? 'fail' : 'warn' };
 }

@@ -1,5 +1,5 @@
 /** Lists the containers on ZFS whose data may not fit into their disks on another storage type. Pure. */
-import { guestForTarget } from '../../../../decide/copies/clusters-and-vmids.ts';
+import { diskLayout } from '../../../../decide/target/disk-layout.ts';
 import { compressedVolumeIssues, decompressedVolumes } from '../../../../decide/target/compressed-volumes.ts';
 import { isPbsSnapshot } from '../../../../model/cluster/volid.ts';
 import { listed } from '../../../../util/text.ts';
@@ -16,7 +16,7 @@ export function unverifiedSizes({ clusters }: DoctorContext): NotVerified[] {
       const isMeasured = isPbsSnapshot(backup.volid) || backup.unpackedBytes !== undefined;
       const doubtful = clusters.flatMap((there) =>
         usableTargets(context, there).filter((target) => {
-          const guest = guestForTarget(context.guest, target);
+          const { guest } = diskLayout({ guest: context.guest, config }, target, there.view ?? undefined);
           const storages = there.view?.storages.filter(({ node }) => node === target.node) ?? [];
           return isMeasured
             ? compressedVolumeIssues(guest, config, storages, backup).some(

@@ -29,6 +29,7 @@ import {
   reserveTokenFile,
 } from './token-file.ts';
 import type { InitContext } from './types.ts';
+import { withSpreadDisks } from '../../observe/spread-disks.ts';
 
 /** ProxWarden's user in the cluster. */
 export const PROXWARDEN_USER = 'proxwarden@pve';
@@ -55,7 +56,7 @@ export async function createDedicatedToken(
     {
       user: known ? storedToken.user : PROXWARDEN_USER,
       token: known ? storedToken.name : null,
-      storages,
+      ...(await withSpreadDisks(root, { storages }, signal)),
       zones: await zonesInUse(root, signal),
     },
     existing,
@@ -102,8 +103,7 @@ export async function grantMissingPrivileges(
   const request = {
     user,
     token: token ?? '',
-    storages: about.storages,
-    optional: about.optional,
+    ...(await withSpreadDisks(root, about, context.invocation.signal)),
     zones: await zonesInUse(root, context.invocation.signal),
   };
   const plan = planPrivileges(request, await readAccessConfig(root, context.invocation.signal));

@@ -1,0 +1,14 @@
+- api PUT /cluster/backup/nightly exclude-path=/var/lib/docker
+- cron
+- expect finding backup-leaves-out
+- expect audit web stays-down
+- expect audit db stays-down
+- expect audit app automatic
+- wait 20s
+- kill pve2
+- cron 4
+- expect running app on pve3
+- expect decision of db is blocked restore
+- inventory accepted.yaml
+- cron
+- expect running db on pve1

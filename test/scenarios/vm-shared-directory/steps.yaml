@@ -1,0 +1,5 @@
+- cron
+- expect audit app stays-down
+- run failover app --planned
+- expect exit 4
+- expect no calls

@@ -1,0 +1,11 @@
+- cron
+- run failover app --planned
+- expect storages of app are local tank
+- run failover web --planned
+- expect storages of web are local tank
+- run failover web --planned --to pve3
+- expect said /mp0 is restored to local instead of tank/
+- expect storages of web are local local
+- run failback web
+- expect running web on pve1
+- expect storages of web are local tank
