@@ -20,6 +20,8 @@ export interface Io {
   readonly ascii?: boolean | undefined;
   /** `--json`: warnings and errors are machine-readable too. */
   readonly json?: boolean | undefined;
+  /** Also shows what went as expected: passed preconditions and checks, and operation ids. */
+  readonly verbose?: boolean | undefined;
 }
 
 export interface Invocation {

@@ -172,17 +172,26 @@ function sanitizedIo(io: Io, env: Readonly<Record<string, string | undefined>>, 
   const escapeCommands = (text: string): string =>
     inActions && !/^[{[]/.test(text) ? escapeWorkflowCommands(text) : text;
   const clean = (text: string): string => printable(redact(text), '\n\t');
+  const has = (flag: string): boolean => argv.some((word) => word === flag || word === `${flag}=true`);
   return {
     out: (text) => io.out(escapeCommands(clean(text))),
     err: (text) => io.err(escapeCommands(clean(text))),
     workflow: inActions ? (line) => io.err(clean(line)) : undefined,
     tty: io.tty,
     ascii: io.ascii,
-    json: argv.some((word) => word === '--json' || word === '--json=true'),
+    json: has('--json'),
+    verbose:
+      io.verbose === true || ['--verbose', '--explain', '--json'].some((flag) => has(flag)) || isDebug(argv),
     get columns() {
       return io.columns;
     },
   };
+}
+
+function isDebug(argv: readonly string[]): boolean {
+  return argv.some(
+    (word, i) => word === '--log-level=debug' || (word === '--log-level' && argv[i + 1] === 'debug'),
+  );
 }
 
 /** The message repeats a mistyped word, cut to this many characters. */
@@ -208,10 +217,7 @@ function reportError(
   { io, runtime, signal }: Invocation,
   command: string | undefined,
 ): ExitCode {
-  const debug =
-    argv.some(
-      (word, i) => word === '--log-level=debug' || (word === '--log-level' && argv[i + 1] === 'debug'),
-    ) || runtime.env['PROXWARDEN_DEBUG'] !== undefined;
+  const debug = isDebug(argv) || runtime.env['PROXWARDEN_DEBUG'] !== undefined;
   // An aborted request's error is uninformative and is not shown. An operation reports its own progress.
   const interrupted = signal.aborted && (error instanceof PveError || !(error instanceof ProxwardenError));
   const fail = (message: string, exitCode: ExitCode): ExitCode => {

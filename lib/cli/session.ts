@@ -166,6 +166,7 @@ export async function openSession(
     level: args.logLevel,
     json: args.json,
     steps: options.steps ?? false,
+    brief: io.verbose !== true,
   });
   const notifier = createNotifier({
     targets: args.dryRun === true ? [] : inventory.notify.to,

@@ -19,6 +19,7 @@ import { openOperations } from '../state/operations.ts';
 import { openState } from '../state/store.ts';
 import { maintenanceRows } from '../tell/views/brakes.ts';
 import { nodeRows } from '../tell/views/node-table.ts';
+import { unprotectedLines } from '../tell/views/status-unprotected.ts';
 import { leftInventory, statusRows } from '../tell/views/status-table.ts';
 import type { Status } from '../tell/views/status-text.ts';
 import { requiredActions } from '../tell/views/action-required.ts';
@@ -126,7 +127,10 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
     limits: { ...inventory.limits, withinHour: failoversWithinHour(state, now) },
     fenceConfirmed: state.fenceConfirmed,
     problems,
-    [INTERNAL]: { graceLines: graceLines({ inventory, state, nodes, busy, now }) },
+    [INTERNAL]: {
+      graceLines: graceLines({ inventory, state, nodes, busy, now }),
+      unprotected: only === undefined ? unprotectedLines(inventory, state, observation) : [],
+    },
   };
 }
 

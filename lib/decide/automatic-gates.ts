@@ -1,4 +1,5 @@
 /** The gates that every automatic action on a guest must pass, in addition to the action's own. Pure. */
+import { failoverNodeCommand } from './nodes/failover-advice.ts';
 import { guestLabel } from '../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
 import { formatDuration } from '../util/units.ts';
@@ -59,7 +60,7 @@ export function allAutomaticGates(guestCase: GuestCase): Gate[] {
  * Waits for a guest that has reached its failure threshold but may still recover. Null: the grace period is over, or a
  * fence reports that the node is off, so it cannot recover.
  */
-export function graceGate({ guest, copies, record, observation, now }: GuestCase): Gate | null {
+export function graceGate({ inventory, guest, copies, record, observation, now }: GuestCase): Gate | null {
   const { current } = copies;
   const what = current === null ? 'the guest' : guestLabel(current);
   const flip = `wait, or run \`proxwarden failover ${guest.name}\``;
@@ -78,7 +79,9 @@ export function graceGate({ guest, copies, record, observation, now }: GuestCase
   if (isSilent && view !== undefined && freshOffReading(view, current?.node ?? '', now) !== null) return null;
   const [who, key] = isSilent ? [current?.node ?? 'its node', 'nodeGrace'] : ['the service', 'serviceGrace'];
   const left = formatDuration(Math.ceil(leftMs / 1000) * 1000);
-  return waitGate('grace', `${who} has ${left} left to recover (${key})`, flip);
+  const advice =
+    isSilent && current !== null ? `wait, or run \`${failoverNodeCommand(inventory, current)}\`` : flip;
+  return waitGate('grace', `${who} has ${left} left to recover (${key})`, advice);
 }
 
 /** The gate for unreachable clusters that may contain a newer copy. Even a start in place would then run two copies. */

@@ -1,4 +1,5 @@
 /** The gates of a failover, in addition to those that every action must pass. Pure. */
+import { awaitingConfirmation } from './nodes/failover-advice.ts';
 import { detailOfCopy } from '../model/cluster/guest-lookup.ts';
 import { newerReplicaText, rememberedReplicas } from './backups/replicas.ts';
 import { guestLabel } from '../model/cluster/guest-kind.ts';
@@ -157,9 +158,8 @@ export function proofGate(
     stepsToRaiseProof(proof, guest.failover).join('; '),
   );
   const confirmed = withConfirmation(input, other);
-  return confirmed !== null && isProofSufficient(prove(confirmed), guest.failover)
-    ? { ...gate, confirms: where }
-    : gate;
+  if (confirmed === null || !isProofSufficient(prove(confirmed), guest.failover)) return gate;
+  return awaitingConfirmation(gate, input, other);
 }
 
 /** Advice for a guest that no node can take, based on why the nodes were rejected. */

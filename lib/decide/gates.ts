@@ -1,4 +1,5 @@
 /** The gates that every automatic action must pass before the detailed checks. Pure. */
+import { awaitingConfirmation } from './nodes/failover-advice.ts';
 import { guestLabel, isHaSidOf } from '../model/cluster/guest-kind.ts';
 import { apiResponds } from '../model/cluster/node-online.ts';
 import { bootGate } from './nodes/booting.ts';
@@ -269,7 +270,7 @@ function survivorGate(view: ClusterView, { node, other }: SurvivingNode, input: 
   const { cluster } = view;
   const confirmed = withConfirmation(input, { cluster, node: other })?.clusters[cluster];
   return confirmed !== undefined && whyNotContinueAlone(confirmed, input) === null
-    ? { ...gate, confirms: `${cluster}/${other}` }
+    ? awaitingConfirmation(gate, input, { cluster, node: other })
     : gate;
 }
 

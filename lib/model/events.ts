@@ -66,6 +66,7 @@ export type Event =
       readonly since?: number | null;
       /** An operator ran the command and sees the event on the screen. */
       readonly byHand?: boolean;
+      readonly [INTERNAL]?: { readonly failback: boolean };
     }
   | {
       readonly kind: 'operation-resumed';

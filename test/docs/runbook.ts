@@ -33,6 +33,7 @@ export function openStage(directory = FOLDER): OpenStage {
   const stage = new Stage(WorldFile.parse(parse(read('world.yaml'))), {
     inventory: readInventory(directory),
   });
+  stage.verbose = false;
   const shown: Shown[] = [];
   stage.program = (start) => {
     const words = start.argv.slice(0, start.argv.indexOf('--inventory'));

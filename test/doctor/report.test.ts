@@ -41,7 +41,7 @@ pve1 fails       ct1            would wait for you because there is no proof
                                 backup from 4 h ago (08:00) would be restored on
                                 pve2
                                 data loss: 4 h, at worst 1 d
-                                $ proxwarden fence confirm home/pve1
+                                $ proxwarden failover --node pve1
 pve2 fails       ct2            would be blocked: there is no proof that pve2 is
                                 off
                                 → add a fence for pve2 to the inventory (a smart
@@ -85,7 +85,7 @@ test('fifteen guests with the same prediction share one row and one command', as
   const text = doctorReport(diagnosis, 80, facts.at);
   assert.ok(text.split('\n').length < 80, text);
   assert.match(text, /\n {6}ct10, ct11, ct12, ct13, ct14 and 10 more: automatic failover is off/);
-  assert.match(text, / \$ proxwarden failover ct10 ct11 .* ct24\n/);
+  assert.match(text, / \$ proxwarden failover --node pve1\n/);
   // The other guests keep running when one service fails.
   assert.match(text, /\na service fails(?:.*\n)+? +\$ proxwarden failover NAME\n/);
 });

@@ -94,7 +94,7 @@ describe('an interrupted process', { concurrency: 3 }, () => {
     assert.match(first.stderr, /\(dns\) was interrupted after /);
     assert.ok(first.tookMs < AT_ONCE_MS, `${first.tookMs}`);
     const second = await inProcess(['check-and-failover', ...places(stage)], {
-      watch: (said, stop) => /dns: op-\S+ resumed after /.test(said) && stop(),
+      watch: (said, stop) => /dns: resumed after /.test(said) && stop(),
     });
     assert.equal(second.code, 1, second.stderr);
     assert.match(

@@ -25,7 +25,6 @@ test('the demo shows a failover in less than a minute and exits 0', async () => 
   ]);
   for (const n of [1, 2, 3])
     assert.match(ran.stderr, new RegExp(`dns: unhealthy \\(${n} of 3 failures\\): node pve1 is offline`));
-  assert.match(ran.stderr, /pass {2}backup {3}\S+, 4 h old; data written since then is lost/);
   assert.match(ran.stderr, /dns: CT 101 on pve1 is an old copy/);
   assert.match(ran.stdout, /^GUEST +DETECTED +DECIDED +RESTORED +VERIFIED +DATA LOSS +MOVED\ndns +\+/m);
   assert.match(ran.stdout, /^homeassistant .* pve1\/105 → pve[23]\/1000105$/m);

@@ -229,7 +229,7 @@ describe("an operator's commands in sequence", () => {
     assert.equal(status.code, 0, told(status));
     assert.match(status.stdout, /^dns +protect +healthy +0 +CT 1000101 on pve2 .*moved \S+ s ago; /m);
     assert.match(status.stdout, /^last run: (?:just now|\d)/m);
-    assert.match(status.stdout, / {2}op-\S+ {2}failover web: done$/m);
+    assert.match(status.stdout, /\d {2}failover web: done$/m);
     assert.match(readFileSync(join(stage.dir, '.lab', 'hooks.log'), 'utf8'), /dns/);
   });
 

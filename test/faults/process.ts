@@ -230,6 +230,7 @@ async function begin(begun: Begin): Promise<void> {
   const code = await main(begun.argv, COMMANDS, {
     runtime: runtimeOf(world, begun),
     io: {
+      verbose: true,
       out: (text) => say({ kind: 'said', to: 'out', text }),
       err: (text) => say({ kind: 'said', to: 'err', text }),
       tty: false,

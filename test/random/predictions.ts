@@ -64,10 +64,12 @@ export async function checkPredictions(
     // The operator cuts the power before confirming that the node is off.
     await step(`plug ${node} off`);
     for (const command of new Set(manual.flatMap(({ commands }) => commands))) {
-      stage.answers.push(command.includes(' fence confirm ') ? node : 'y');
+      stage.answers.push('yes', 'yes');
       await step(command.replace(/^proxwarden /, 'run '));
       stage.answers.splice(0);
-      assert.equal(stage.exit, 0, `false prediction for ${node}: \`${command}\` failed`);
+      // `--node` exits with 4 if another guest of the node stays down. The check below covers the predicted ones.
+      const codes = command.includes(' --node ') ? [0, 4] : [0];
+      assert.ok(codes.includes(stage.exit ?? -1), `false prediction for ${node}: \`${command}\` failed`);
     }
     for (let polls = 0; polls < POLLS && !manual.every(isUp); polls += 1) await step('cron');
     assertUp(['automatic', 'by-hand'], 'after the commands');

@@ -230,7 +230,7 @@ test('a guest fails over although one other cluster is unreachable and another r
   fleet.labs.attic.breakService('attic-101');
   const first = await fleet.silentMinute();
   const ran = await fleet.run('check-and-failover');
-  assert.match(ran.said, /home-101: op-\S+ done: home-101 is running on pve3/, ran.said);
+  assert.match(ran.said, /home-101: failover done: home-101 is running on pve3/, ran.said);
   assert.ok(
     fleet.labs.home.running().some((copy) => copy.hostname === 'home-101' && copy.node === 'pve3'),
     ran.said,

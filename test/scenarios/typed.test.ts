@@ -134,7 +134,7 @@ async function typed({ scenario, text }: Advice): Promise<string> {
     const isPrediction = commandsIn(real).includes('proxwarden doctor');
     for (const line of commandsIn(real)) {
       // This advice is for a failure that has not happened, and a node that responds can't be confirmed off.
-      if (isPrediction && line.startsWith('proxwarden fence confirm ')) continue;
+      if (isPrediction && /^proxwarden (?:fence|failover --node) /.test(line)) continue;
       // `failover` asks whether a node is powered off where that proof is missing.
       if (line.startsWith('proxwarden failover ')) stage.answers.push('yes', 'yes');
       await stage.command(line.split(' ').slice(1));

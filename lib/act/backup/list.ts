@@ -1,4 +1,5 @@
 /** Lists the backups of all of a guest's copies on its backup storage, with their archived configs. Read-only. */
+import { viewForBackups } from '../../observe/backup-view.ts';
 import { lineagesAt } from '../../model/cluster/guest-lookup.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import type { Copy } from '../../model/decision.ts';
@@ -29,15 +30,26 @@ export interface GuestBackups {
 
 /**
  * Throws InconclusiveError without a quorate view, and FailedError if the guest is not in the cluster or no responding
- * node can list its backup storage.
+ * node can list its backup storage. `despiteOutage`: without a quorate view, any node that responds is asked for the
+ * backups of the last known copy. Nothing may be changed on that basis.
  */
-export async function listGuestBackups(context: ActContext, guest: ProtectedGuest): Promise<GuestBackups> {
+export async function listGuestBackups(
+  context: ActContext,
+  guest: ProtectedGuest,
+  { despiteOutage = false } = {},
+): Promise<GuestBackups> {
   const { name, vmid } = guest;
   const observation = await observeGuestFresh(context, guest, { backups: false });
   const record = context.state.read().containers[name];
-  const { current, problems } = findCurrentCopy(context, guest, observation);
-  const { cluster } = current;
-  const view = observation.clusters[cluster];
+  const known = record?.current ?? null;
+  const isCutOff = despiteOutage && known !== null && observation.clusters[known.cluster]?.via == null;
+  const detour = isCutOff ? await viewForBackups(context, observation, guest, known.cluster) : null;
+  const { current, problems } =
+    isCutOff && detour !== null
+      ? { current: known, problems: [] }
+      : findCurrentCopy(context, guest, observation);
+  const { cluster } = detour ?? current;
+  const view = detour ?? observation.clusters[cluster];
   const api = context.apis.get(cluster);
   if (view === undefined || api === undefined)
     throw new FailedError(`${name}: cluster ${cluster} is no longer in the inventory`);

@@ -1,4 +1,5 @@
 /** Starts operations and resumes interrupted ones. */
+import { INTERNAL } from '../../model/internal.ts';
 import type { Decision } from '../../model/decision.ts';
 import { stepLabel } from '../../model/step-names.ts';
 import { startedText } from '../../decide/times/estimates.ts';
@@ -81,6 +82,7 @@ export async function beginOperation(
     steps: stepsOf(op),
     since: op.data.detectedAt,
     byHand: action !== null && action.mode !== 'automatic',
+    [INTERNAL]: { failback: op.data.failback === true },
   });
   if (kind !== 'failover')
     await state.update((s) => {

@@ -5,7 +5,7 @@ import { COMMON_FLAGS } from './help.ts';
 const LOG_LEVELS = ['error', 'warn', 'info', 'debug'] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
-/** Adds --inventory, --state, --json, --log-level. */
+/** Adds --inventory, --state, --json, --verbose, --log-level. */
 export function commonFlags<T>(yargs: Argv<T>) {
   return yargs
     .option('inventory', {
@@ -25,12 +25,17 @@ export function commonFlags<T>(yargs: Argv<T>) {
       default: false,
       describe: 'print one JSON document; progress on stderr is JSON, too, one event per line',
     })
+    .option('verbose', {
+      type: 'boolean',
+      default: false,
+      describe: 'also show passed preconditions and checks, and operation ids',
+    })
     .option('log-level', {
       choices: LOG_LEVELS,
       default: 'info' as const,
       describe: 'the level of detail on stderr',
     })
-    .group(['inventory', 'state', 'json', 'log-level', 'help', 'version'], COMMON_FLAGS);
+    .group(['inventory', 'state', 'json', 'verbose', 'log-level', 'help', 'version'], COMMON_FLAGS);
 }
 
 /** Adds guest names and --cluster, to select guests. */

@@ -86,7 +86,7 @@ async function list(session: Session, guests: readonly ProtectedGuest[]) {
   const now = session.runtime.clock.now();
   const rows: BackupRow[] = [];
   for (const guest of guests) {
-    const { backups, current, macs } = await listGuestBackups(session, guest);
+    const { backups, current, macs } = await listGuestBackups(session, guest, { despiteOutage: true });
     const rules = { guest, current, macs };
     const choice = chooseBackup(backups, { ...rules, now });
     rows.push(...backups.map((b) => backupRow(b, rules, choice)));

@@ -291,6 +291,7 @@ function listenIn(invocation: Invocation, log: string[]): Invocation {
       tty: io.tty,
       ascii: io.ascii,
       json: io.json,
+      verbose: io.verbose,
       get columns() {
         return io.columns;
       },

@@ -2,8 +2,8 @@
 import { parseEndTime } from '../arguments/end-time.ts';
 import type { Invocation } from '../command.ts';
 import { operatorName } from '../user-name.ts';
-import { recordEvents } from '../event-log.ts';
-import { printOut, printWarnings } from '../terminal/print.ts';
+import { announce } from '../announce.ts';
+import { printOut } from '../terminal/print.ts';
 import { stateDir, type CommonArgs } from '../directories.ts';
 import { requireGuest, openInventoryOrFallback } from '../session.ts';
 import { mergeSuspensions, offlineForMs, resolveNodeKey } from '../../decide/begin-suspension.ts';
@@ -58,6 +58,13 @@ async function open(args: CommonArgs, invocation: Invocation) {
     clock,
     now: clock.now(),
     io: invocation.io,
+    announce: (changes: readonly { readonly key: string; readonly text: string }[]) =>
+      announce(
+        changes.map(({ key, text }) => ({ container: key.includes('/') ? null : key, text })),
+        store.local,
+        args,
+        invocation,
+      ),
     person: operatorName(invocation.runtime.env),
   };
 }
@@ -92,16 +99,6 @@ async function begin(
     key,
     text: maintenanceLine(key, state.maintenance[key] ?? added, now),
   }));
-  recordEvents(
-    store.local,
-    lines.map(({ key, text }) => ({
-      at: now,
-      kind: 'brake',
-      container: key.includes('/') ? null : key,
-      text,
-    })),
-    (why) => printWarnings(io, [why]),
-  );
   const inHand = describeRunningOperations(openOperations(store.dir, { clock }).running()).filter(
     ({ container }) => {
       const at = state.containers[container]?.current;
@@ -112,6 +109,7 @@ async function begin(
   else
     for (const line of [...lines.map(({ text }) => text), ...inHand.map(runningOperationLine)])
       printOut(io, line);
+  await work.announce(lines);
   return EXIT.ok;
 }
 
@@ -129,7 +127,8 @@ function refuseOffline(state: State, key: string, now: number): void {
   );
 }
 
-async function end({ store, now, io, args, person }: Work, keys: readonly string[]) {
+async function end(work: Work, keys: readonly string[]) {
+  const { store, io, args, person } = work;
   const ended: string[] = [];
   await store.update((s) => {
     for (const key of keys) {
@@ -138,20 +137,16 @@ async function end({ store, now, io, args, person }: Work, keys: readonly string
       ended.push(key);
     }
   });
-  recordEvents(
-    store.local,
-    ended.map((key) => ({
-      at: now,
-      kind: 'brake',
-      container: key.includes('/') ? null : key,
-      text: `maintenance ended by ${person}`,
-    })),
-    (why) => printWarnings(io, [why]),
-  );
   if (args.json) io.out(toJson({ ended }));
   else
     for (const key of keys)
       printOut(io, ended.includes(key) ? `${key}: maintenance ended` : `${key} was not in maintenance`);
+  await work.announce(
+    ended.map((key) => ({
+      key,
+      text: `${key.includes('/') ? `maintenance of node ${key}` : 'maintenance'} ended by ${person}`,
+    })),
+  );
   return EXIT.ok;
 }
 

@@ -2,7 +2,7 @@
 import { parseEndTime } from '../arguments/end-time.ts';
 import type { Invocation } from '../command.ts';
 import { operatorName } from '../user-name.ts';
-import { recordEvents } from '../event-log.ts';
+import { announce } from '../announce.ts';
 import { printOut, printWarnings } from '../terminal/print.ts';
 import { stateDir, type CommonArgs } from '../directories.ts';
 import { mergeSuspensions } from '../../decide/begin-suspension.ts';
@@ -42,10 +42,6 @@ export async function runPause(args: PauseArgs, invocation: Invocation): Promise
     s.paused = paused;
   });
   const text = pauseText(paused, now);
-  if (JSON.stringify(before) !== JSON.stringify(paused))
-    recordEvents(store.local, [{ at: now, kind: 'brake', container: null, text }], (why) =>
-      printWarnings(io, [why]),
-    );
   const operations = openOperations(dir, { clock: runtime.clock });
   const inHand = describeRunningOperations(operations.running());
   if (args.json) io.out(toJson({ paused, inHand }));
@@ -54,6 +50,8 @@ export async function runPause(args: PauseArgs, invocation: Invocation): Promise
     printWarnings(io, [
       `no run has used the state directory ${dir} yet; check that your timer or cron job uses the same one (--state)`,
     ]);
+  if (JSON.stringify(before) !== JSON.stringify(paused))
+    await announce([{ container: null, text }], store.local, args, invocation);
   const over = beginWait('running operations to finish');
   while (args.wait && describeRunningOperations(operations.running()).length > 0)
     await runtime.clock.sleep(POLL_MS, signal);

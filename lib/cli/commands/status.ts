@@ -49,13 +49,14 @@ export async function runStatus(args: StatusArgs, invocation: Invocation): Promi
     io.out(toJson(found));
     return statusExitCode(found);
   }
+  const brief = io.verbose !== true;
   const needs = statusHeadlines(found);
   for (const line of needs) printOut(io, line);
   if (needs.length > 0) io.out('');
-  io.out(statusList(withoutReasons(found.containers), io.columns));
+  io.out(statusList(withoutReasons(found.containers, brief), io.columns));
   if (found.nodes.length > 0) io.out(`\n${nodeTable(found.nodes, found.at, io.columns)}\n`);
   if (!found.stale) printOut(io, lastRunText(found));
-  for (const note of statusNotes(found)) printOut(io, note);
+  for (const note of statusNotes(found, brief)) printOut(io, note);
   printWarnings(io, statusWarnings(found));
   return broken?.exitCode ?? statusExitCode(found);
 }

@@ -1,8 +1,8 @@
 /** `proxwarden unpause`: ends a pause. */
 import type { Invocation } from '../command.ts';
 import { operatorName } from '../user-name.ts';
-import { recordEvents } from '../event-log.ts';
-import { printOut, printWarnings } from '../terminal/print.ts';
+import { announce } from '../announce.ts';
+import { printOut } from '../terminal/print.ts';
 import { stateDir, type CommonArgs } from '../directories.ts';
 import { endPause } from '../../decide/suspensions.ts';
 import { EXIT, type ExitCode } from '../../util/errors.ts';
@@ -22,12 +22,9 @@ export async function runUnpause(args: CommonArgs, invocation: Invocation): Prom
     if (s.paused !== null) endPause(s);
   });
   const text = ended === null ? 'ProxWarden is not paused' : endText(ended, operatorName(runtime.env), now);
-  if (ended !== null)
-    recordEvents(store.local, [{ at: now, kind: 'brake', container: null, text }], (why) =>
-      printWarnings(io, [why]),
-    );
   if (args.json) io.out(toJson({ ended }));
   else printOut(io, text);
+  if (ended !== null) await announce([{ container: null, text }], store.local, args, invocation);
   return EXIT.ok;
 }
 

@@ -9,7 +9,7 @@ import type { Decision, Plan } from '../../model/decision.ts';
 import { BlockedError, EXIT, InputError, type ExitCode } from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
-import { explainDecision } from '../../tell/progress/format.ts';
+import { explainDecision, summarizeDecision } from '../../tell/progress/format.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { printOut, printOutcome } from '../terminal/print.ts';
 import type { Session } from '../session.ts';
@@ -42,7 +42,7 @@ export async function confirmAtTerminal(
   if (json || yes || plan !== undefined || !io.tty || !process.stdin.isTTY) return false;
   const asker = terminalPrompter(process.stdin, process.stderr, signal);
   if (!(await asker.confirm(`${wrapLines(what, io.columns)}\nContinue?`)))
-    throw new InputError('nothing was done', { hint: 'add --dry-run to see the plan and its preconditions' });
+    throw new InputError('nothing was done', { hint: 'add --dry-run to see the plan' });
   return true;
 }
 
@@ -63,7 +63,9 @@ export async function moveGuest(
 ): Promise<ExitCode> {
   const { invocation, reporter } = session;
   const { dryRun, json } = args;
-  const text = explainDecision(decision, dryRun).join('\n');
+  const text = (invocation.io.verbose === true ? explainDecision : summarizeDecision)(decision, dryRun).join(
+    '\n',
+  );
   if (dryRun || (json && decision.kind === 'blocked')) {
     if (json) {
       const planned = plan === null ? {} : { plan: plan.id, expiresAt: plan.expiresAt };

@@ -23,7 +23,7 @@ const [HOME, CLEAR_LINE] = ['\u001B[H', '\u001B[K'];
 /** Shows the result of `read` repeatedly until the user quits. If `read` fails, shows the error and retries. */
 export async function watchStatus(
   read: () => Promise<Status>,
-  { runtime, signal }: Invocation,
+  { io, runtime, signal }: Invocation,
 ): Promise<void> {
   const { stdin, stdout } = process;
   const quit = new AbortController();
@@ -34,7 +34,10 @@ export async function watchStatus(
     if (seen === null) return;
     // A terminal that doesn't know its size reports 0.
     const size = { columns: stdout.columns || 80, rows: stdout.rows || 24 };
-    const screen = seen instanceof ProxwardenError ? failureScreen(seen, size) : statusScreen(seen, size);
+    const screen =
+      seen instanceof ProxwardenError
+        ? failureScreen(seen, size)
+        : statusScreen(seen, size, io.verbose !== true);
     const { lines, first } = layoutFrame(screen, { ...size, top });
     top = first;
     const clean = lines.map((line) => printable(redact(line)));

@@ -67,9 +67,13 @@ function isHealthyOrStopped(verdict: Verdict): boolean {
   return verdict.kind === 'healthy' || (verdict.kind === 'stopped-by-hand' && verdict.until === undefined);
 }
 
+/** After this much health, the next failure is reported as another outage. Repeated restarts still count for longer. */
+const OUTAGE_GAP_MS = 30_000;
+
 function countSuccess(base: GuestState, guest: ProtectedGuest, streak: Streak, now: number): GuestState {
   const successes = Math.min(base.successes + 1, guest.recoveryThreshold);
   const recovered = successes >= guest.recoveryThreshold && isStable(guest, streak, now);
+  const isOver = recovered || (successes >= guest.recoveryThreshold && now - streak.since >= OUTAGE_GAP_MS);
   return {
     ...base,
     successes,
@@ -77,8 +81,8 @@ function countSuccess(base: GuestState, guest: ProtectedGuest, streak: Streak, n
     countedAt: now,
     streak,
     lastHealthyAt: now,
-    down: base.down && !recovered,
-    downSince: recovered ? null : base.downSince,
+    down: base.down && !isOver,
+    downSince: isOver ? null : base.downSince,
     restartedAt: recovered ? null : base.restartedAt,
     undone: recovered ? null : base.undone,
     // The service has recovered, so there is nothing left for an operator to decide.

@@ -138,7 +138,7 @@ const fenceShape = {
     .describe('One device per power supply. The node is fenced only when all of them report off.'),
   manual: manual
     .optional()
-    .describe('You confirm that the node is off with `proxwarden fence confirm NODE`.'),
+    .describe('You confirm that the node is off when `proxwarden failover --node NODE` asks.'),
 };
 
 /** Drivers without options. */

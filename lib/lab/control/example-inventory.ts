@@ -69,7 +69,7 @@ ${nodes
           off: { url: '${plug(node)}?turn=off' }
           on: { url: '${plug(node)}?turn=on' }
           status: { url: '${plug(node)}', field: ison, off: false }
-      - manual${index === 0 ? ` # or confirm that the node is off with \`proxwarden fence confirm ${node}\`` : ''}`,
+      - manual${index === 0 ? ` # or confirm that the node is off in \`proxwarden failover --node ${node}\`` : ''}`,
   )
   .join('\n')}
 

@@ -346,6 +346,8 @@ export const State = z.object({
         next: z.string().optional(),
         /** For a broken inventory: identifies the error, whatever its wording. */
         fingerprint: z.string().optional(),
+        /** The condition has ended, but the guest has not recovered. The entry only prevents a second notification. */
+        dormant: z.literal(true).optional(),
       }),
     )
     .default({}),

@@ -1,4 +1,5 @@
 /** Derives the alerts from a run's result: everything that requires operator action. Pure. */
+import { sightTitle } from '../views/sight-title.ts';
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { guestsInErrorState } from '../../act/exit-code.ts';
 import { powerOnAdvice, poweredOffTime } from '../../decide/nodes/switched-off.ts';
@@ -188,7 +189,7 @@ function visibilityAlerts({ state, problems: all, decisions, observation }: RunR
   ];
   const next = problems.find((problem) => problem.next !== undefined)?.next;
   const blind = state.inconclusive !== null || problems.some(({ kind }) => kind === 'sight');
-  const title = blind ? 'ProxWarden cannot monitor your guests' : 'ProxWarden requires action';
+  const title = blind ? sightTitle(state, observation) : 'ProxWarden requires action';
   return texts.length === 0
     ? []
     : [

@@ -75,7 +75,8 @@ export function noticeOf(event: Event, at: number): Notice | null {
       return reconciledNotice(event, at);
     case 'brake': {
       const what = event.container ?? 'ProxWarden';
-      return createNotice(at, 'brake', 'info', event.container, `${what}: ${event.text}`, '');
+      const title = event.text.startsWith(`${what} `) ? event.text : `${what}: ${event.text}`;
+      return createNotice(at, 'brake', 'info', event.container, title, '');
     }
     case 'note': {
       const { title, container, text } = event;
@@ -285,7 +286,9 @@ export function reconcileAlerts(
       ...(replacesDown === undefined ? {} : { replacesDown }),
     });
   for (const { key, delayMs = 0, reminderMs, replacesDown, ...content } of needs) {
-    const before = getOwn(known, key);
+    const earlier = getOwn(known, key);
+    // The earlier condition has ended, and this is another one, such as the failure of the guest's new node.
+    const before = earlier?.dormant === true && earlier.title !== content.title ? undefined : earlier;
     // If the clock was set back, restart the timer.
     const since = Math.min(before?.since ?? now, now);
     const toldAt = before?.toldAt == null ? null : Math.min(before.toldAt, now);
@@ -307,7 +310,7 @@ export function reconcileAlerts(
     const { toldAt, container, title } = entry;
     if (toldAt === null || Object.hasOwn(ledger, key)) continue;
     if (container !== null && unsettled.has(container)) {
-      ledger[key] = entry;
+      ledger[key] = { ...entry, dormant: true };
       continue;
     }
     addNotice(`${key} over ${now}`, 'info', { container, ...resolutionOf(key, title, { up, open }) });

@@ -149,10 +149,11 @@ function upOf({ decisions, observation }: RunResult): Set<string> {
  */
 function comparisonKey(needs: State['needs']): string {
   return JSON.stringify(
-    Object.entries(needs).map(([key, { since, toldAt, container, title, text, next, fingerprint }]) =>
-      isShownInStatus(key)
-        ? [key, since, toldAt, container, title, text, next, fingerprint]
-        : [key, since, toldAt, fingerprint],
+    Object.entries(needs).map(
+      ([key, { since, toldAt, container, title, text, next, fingerprint, dormant }]) =>
+        isShownInStatus(key)
+          ? [key, since, toldAt, container, title, text, next, fingerprint, dormant]
+          : [key, since, toldAt, fingerprint],
     ),
   );
 }

@@ -1,5 +1,5 @@
 /** Writes one line of text per event. Golden logs consist of these lines. */
-import { PROOF_NAMES, type Decision } from '../../model/decision.ts';
+import { PROOF_NAMES, type Decision, type Gate } from '../../model/decision.ts';
 import type { Operation } from '../../model/operation.ts';
 import { stepLabel } from '../../model/step-names.ts';
 import type { CopyProof } from '../../decide/copy-proofs.ts';
@@ -40,9 +40,19 @@ const formatters: Formatters = {
   brake: (e) => `${e.container === null ? '' : `${e.container}: `}${e.text}`,
 };
 
+/** The events that are shorter without `--verbose`: no passed preconditions, and no operation ids. */
+const briefFormatters: Formatters = {
+  ...formatters,
+  decision: (e) => decisionLine(e.decision, e.dryRun === true),
+  'operation-started': (e) => `${e.container}: ${kindLabel(e)} started${purposeOf(e)}`,
+  'operation-resumed': (e) => `${e.container}: resumed after ${stepLabel(e.after)}`,
+  'operation-ended': (e) =>
+    `${e.container}: ${kindLabel(e)} ${e[INTERNAL]?.statusLabel ?? e.status}: ${e.text}`,
+};
+
 /** The log line of an event (several for an explanation), or null if the event is not logged. */
-export function formatEvent(event: Event): string | null {
-  const text = apply(event);
+export function formatEvent(event: Event, brief = false): string | null {
+  const text = apply(brief ? briefFormatters : formatters, event);
   return text === null || event.kind === 'decision' || event.kind === 'note' ? text : oneLine(text);
 }
 
@@ -53,8 +63,13 @@ function purposeOf({ of, what }: Started): string {
 }
 
 /** The heading above an operation's steps. It has no verb, because it stays on screen after the operation ends. */
-export function operationTitle(event: Started): string {
-  return oneLine(`${event.container}: ${event.operation}${purposeOf(event)}`);
+export function operationTitle(event: Started, brief: boolean): string {
+  return oneLine(`${event.container}: ${brief ? kindLabel(event) : event.operation}${purposeOf(event)}`);
+}
+
+function kindLabel(event: Started | Extract<Event, { kind: 'operation-ended' }>): string {
+  const isFailingBack = event.kind === 'operation-started' ? event[INTERNAL]?.failback : event.failback;
+  return isFailingBack === true ? 'failback' : event.of === 'drill' ? 'test restore' : event.of;
 }
 
 /** Makes each line printable and indents all but the first, so that only our own messages start in column 1. */
@@ -65,8 +80,8 @@ function indented(text: string): string {
     .join('\n');
 }
 
-function apply<K extends Event['kind']>(event: Extract<Event, { kind: K }>): string | null {
-  const format: (event: Extract<Event, { kind: K }>) => string | null = formatters[event.kind];
+function apply<K extends Event['kind']>(all: Formatters, event: Extract<Event, { kind: K }>): string | null {
+  const format: (event: Extract<Event, { kind: K }>) => string | null = all[event.kind];
   return format(event);
 }
 
@@ -107,14 +122,26 @@ export function explainDecision(decision: Decision, dryRun = false): string[] {
     stuck ? `${decision.container}: ${decision.kind}` : decisionText(decision, dryRun),
     `  health    ${decision.verdict.kind} (${decision.verdict.reason})`,
   ];
-  for (const gate of decision.gates) {
-    const waits = gate.waits === true || (decision.kind === 'wait' && gate === stoppingGate(decision));
-    lines.push(`  ${gate.ok ? 'pass' : waits ? 'wait' : 'FAIL'}  ${gate.gate.padEnd(8)} ${gate.evidence}`);
-    if (gate.flip !== null)
-      lines.push(`        to ${gate.ok ? 'change this' : waits ? 'proceed' : 'fix'}: ${gate.flip}`);
-  }
+  for (const gate of decision.gates) lines.push(...gateLines(gate, decision));
   for (const { what, why } of decision.rejected) lines.push(`  rejected  ${what}: ${why}`);
   return lines.map(oneLine);
+}
+
+/** The action in one line, or else the gates that prevent it. */
+export function summarizeDecision(decision: Decision, dryRun = false): string[] {
+  if (stoppingGate(decision) === undefined) return [oneLine(decisionText(decision, dryRun))];
+  const failed = decision.gates.filter(({ ok }) => !ok).flatMap((gate) => gateLines(gate, decision));
+  return [`${decision.container}: ${decision.kind}`, ...failed].map(oneLine);
+}
+
+function gateLines(gate: Gate, decision: Decision): string[] {
+  const waits = gate.waits === true || (decision.kind === 'wait' && gate === stoppingGate(decision));
+  return [
+    `  ${gate.ok ? 'pass' : waits ? 'wait' : 'FAIL'}  ${gate.gate.padEnd(8)} ${gate.evidence}`,
+    ...(gate.flip === null
+      ? []
+      : [`        to ${gate.ok ? 'change this' : waits ? 'proceed' : 'fix'}: ${gate.flip}`]),
+  ];
 }
 
 /**

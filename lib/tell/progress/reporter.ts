@@ -25,6 +25,8 @@ export interface ReporterOptions {
   readonly json: boolean;
   /** The command has long steps, which Listr2 shows on a terminal. */
   readonly steps: boolean;
+  /** Omits passed preconditions and operation ids. */
+  readonly brief?: boolean;
 }
 
 const RANK = { error: 0, warn: 1, info: 2, debug: 3 } as const;
@@ -62,7 +64,7 @@ interface PlainReporter extends Reporter {
   report(event: Event, at?: number): void;
 }
 
-function plainReporter({ io, clock, level, json }: ReporterOptions): PlainReporter {
+function plainReporter({ io, clock, level, json, brief }: ReporterOptions): PlainReporter {
   const next = new Map<string, { at: number; pauseMs: number }>();
   /** The errors of failed steps, by operation, since the operation's end need not repeat them. */
   const failed = new Map<string, string[]>();
@@ -82,6 +84,7 @@ function plainReporter({ io, clock, level, json }: ReporterOptions): PlainReport
         event.kind === 'operation-ended'
           ? { ...event, text: withoutRepeats(event.text, failed.get(event.operation) ?? []) }
           : event,
+        brief,
       );
       if (text === null) return;
       const line = redact(`${formatStamp(now)} ${text}`);
@@ -102,7 +105,7 @@ function withoutRepeats(text: string, failed: readonly string[]): string {
 }
 
 /** Loads Listr2 only when the first operation starts. */
-function lazySteps({ io, clock, level }: ReporterOptions, plain: PlainReporter): Reporter {
+function lazySteps({ io, clock, level, brief = false }: ReporterOptions, plain: PlainReporter): Reporter {
   let chain: Promise<Reporter> | null = null;
   return {
     report(event) {
@@ -113,6 +116,7 @@ function lazySteps({ io, clock, level }: ReporterOptions, plain: PlainReporter):
           columns: () => io.columns,
           ascii: io.ascii ?? false,
           showSkipped: level === 'debug',
+          brief,
           now: () => clock.now(),
           line: (e, at) => plain.report(e, at),
         }),

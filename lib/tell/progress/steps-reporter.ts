@@ -16,10 +16,12 @@ const HINT_EVERY_MS = 500;
 export function stepsReporter({
   line,
   now,
+  brief,
   ...terminal
 }: {
   readonly line: (event: Event, at: number) => void;
   readonly now: () => number;
+  readonly brief: boolean;
 } & TerminalInfo): Reporter {
   const drawings = new Map<string, OperationView>();
   const held: (() => void)[] = [];
@@ -38,7 +40,9 @@ export function stepsReporter({
   function open(event: Extract<Event, { kind: 'operation-started' | 'operation-resumed' }>): void {
     queued.delete(event.container);
     const title =
-      event.kind === 'operation-started' ? operationTitle(event) : (formatEvent(event) ?? event.operation);
+      event.kind === 'operation-started'
+        ? operationTitle(event, brief)
+        : (formatEvent(event, brief) ?? event.operation);
     const drawing = createOperationView(title, event.steps, terminal);
     if (screen === null) {
       screen = openTaskList(terminal, drawn);

@@ -19,7 +19,7 @@ export type RequiredAction = GuestMessage & { readonly since: number };
  * guests.
  */
 export function requiredActions(
-  { containers, needs }: State,
+  { containers, needs, lastRunAt }: State,
   busy: ReadonlySet<string>,
   only?: ReadonlySet<string>,
 ): RequiredAction[] {
@@ -39,9 +39,19 @@ export function requiredActions(
   // An alert is kept until its guest has been healthy for several runs, so that a flapping service is reported once.
   for (const [name, { down, verdict }] of Object.entries(containers))
     if (down && verdict?.kind === 'healthy') known.add(name);
+  // Alerts are as old as the last run. A failover since then has ended those about its guest, and changed the cluster.
+  const moved = Object.keys(containers).filter(
+    (name) => (containers[name]?.lastFailoverAt ?? 0) > (lastRunAt ?? 0),
+  );
+  const hasEnded = (container: string | null): boolean =>
+    container === null ? moved.length > 0 : moved.includes(container);
   const others = Object.entries(needs).flatMap(
-    ([key, { since, container, title, text, next }]): RequiredAction[] =>
-      isShownInStatus(key) && !known.has(container) && !isAcknowledged(containers, container, next)
+    ([key, { since, container, title, text, next, dormant }]): RequiredAction[] =>
+      isShownInStatus(key) &&
+      dormant !== true &&
+      !hasEnded(container) &&
+      !known.has(container) &&
+      !isAcknowledged(containers, container, next)
         ? [{ since, container, title, text, ...(next === undefined ? {} : { next }) }]
         : [],
   );

@@ -85,8 +85,10 @@ function guestsByNode(input: NodesInput): Map<string, NodeRow['containers'][numb
 /** A guest's outcome if its node fails, adjusted for a pause, maintenance or error since the daily check. */
 function outcomeOf(name: string, { state, observation, fates, now }: NodesInput): NodeFailureOutcome | null {
   if (fates !== undefined) return fates.get(name) ?? null;
-  const fate = state.ahead?.ifNodeDies?.[name] ?? null;
-  const { error = null, current = null } = state.containers[name] ?? {};
+  const { error = null, current = null, lastFailoverAt } = state.containers[name] ?? {};
+  // A prediction is about the node that the guest was on.
+  const hasMoved = (lastFailoverAt ?? 0) > (state.ahead?.at ?? 0);
+  const fate = hasMoved ? null : (state.ahead?.ifNodeDies?.[name] ?? null);
   const seen = observation ?? { clusters: {} };
   const held =
     state.paused !== null ||

@@ -14,11 +14,12 @@ import { requiredActionLines, type RequiredAction } from './action-required.ts';
 import { wrapLines } from '../formats/wrap.ts';
 import { INTERNAL } from '../../model/internal.ts';
 
-/** The rows without their error reasons, which are shown above the tables. */
-export function withoutReasons(rows: readonly StatusRow[]): StatusRow[] {
-  return rows.map((row) =>
-    row.error === null ? row : { ...row, detail: row.detail.replace(`: ${row.error.reason}`, '') },
-  );
+/** The rows without their error reasons, which are shown above the tables. `brief`: also without operation ids. */
+export function withoutReasons(rows: readonly StatusRow[], brief = false): StatusRow[] {
+  return rows.map((row) => {
+    const detail = row.error === null ? row.detail : row.detail.replace(`: ${row.error.reason}`, '');
+    return { ...row, detail: brief ? detail.replace(/ \(op-[\w-]+\)/, '') : detail };
+  });
 }
 
 /** The output of `status --json`. Times are epoch ms. */
@@ -51,7 +52,7 @@ export interface Status {
   readonly limits: Inventory['limits'] & { readonly withinHour: number };
   readonly fenceConfirmed: State['fenceConfirmed'];
   readonly problems: readonly string[];
-  readonly [INTERNAL]?: { readonly graceLines: readonly string[] };
+  readonly [INTERNAL]?: { readonly graceLines: readonly string[]; readonly unprotected?: readonly string[] };
 }
 
 /** The lines above the tables: what requires action now, then what may require it soon. */
@@ -59,12 +60,13 @@ export function statusHeadlines(status: Status): string[] {
   return [...requiredActionLines(status.needs), ...(status[INTERNAL]?.graceLines ?? [])];
 }
 
-/** The notes below the tables. */
-export function statusNotes(status: Status): string[] {
+/** The notes below the tables. `brief`: without operation ids. */
+export function statusNotes(status: Status, brief = false): string[] {
   const { paused, leftInventory, notCovered, homeIsBack, drilled, standbys, limits, operations, at } = status;
   return [
     ...pauseLines({ paused }, at),
     ...leftInventory.map(({ text }) => text),
+    ...(status[INTERNAL]?.unprotected ?? []),
     ...notCovered.map(({ text }) => text),
     ...homeNotes(homeIsBack),
     ...drilled.map(({ container, text }) => `${container}: ${text}`),
@@ -74,17 +76,17 @@ export function statusNotes(status: Status): string[] {
       : [
           `automatic failover is suspended after ${counted(limits.withinHour, 'failover')} within an hour (limits.failoversPerHour)`,
         ]),
-    ...operationNotes(operations, at),
+    ...operationNotes(operations, at, brief),
   ];
 }
 
-function operationNotes(operations: Status['operations'], now: number): string[] {
+function operationNotes(operations: Status['operations'], now: number, brief: boolean): string[] {
   const lines = operations
     // A running operation is shown in its guest's row, and a successful reconcile needs no mention.
     .filter((op) => op.status !== 'running' && !(op.kind === 'reconcile' && op.status === 'done'))
     .map(
       (op) =>
-        `  ${formatMoment(op.endedAt ?? op.createdAt, now)}  ${op.id}  ${op.label} ${op.container}: ${op[INTERNAL]?.statusLabel ?? op.status}`,
+        `  ${formatMoment(op.endedAt ?? op.createdAt, now)}  ${brief ? '' : `${op.id}  `}${op.label} ${op.container}: ${op[INTERNAL]?.statusLabel ?? op.status}`,
     );
   return lines.length === 0 ? [] : ['recent operations:', ...lines];
 }
@@ -141,6 +143,7 @@ export interface StatusScreen {
 export function statusScreen(
   status: Status,
   { columns, rows }: { readonly columns: number; readonly rows: number },
+  brief = false,
 ): StatusScreen {
   const rank = (r: StatusRow): number => (r.error === null ? WORST_FIRST.indexOf(r.verdict) : -1);
   const guests = status.containers.toSorted((a, b) => rank(a) - rank(b));
@@ -149,7 +152,7 @@ export function statusScreen(
   const online = nodes.filter((r) => r.state === 'online').length;
   const wrapped = (text: string): string[] => wrapLines(text, columns).split('\n');
   const above = nodes.length === 0 ? [] : [...nodeTable(nodes, status.at, columns).split('\n'), ''];
-  const below = [...statusTable(withoutReasons(guests), columns).split('\n'), ''];
+  const below = [...statusTable(withoutReasons(guests, brief), columns).split('\n'), ''];
   const figures = [
     `${healthy} of ${guests.length} guests healthy`,
     ...(nodes.length === 0 ? [] : [`${online} of ${counted(nodes.length, 'node')} online`]),
@@ -164,7 +167,7 @@ export function statusScreen(
     ],
     body: [
       ...(above.length * 2 > rows ? [...below, ...above] : [...above, ...below]),
-      ...statusNotes({ ...status, paused: null }).flatMap(wrapped),
+      ...statusNotes({ ...status, paused: null }, brief).flatMap(wrapped),
     ],
   };
 }

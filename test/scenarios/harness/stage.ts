@@ -57,6 +57,8 @@ export class Stage implements Surroundings {
   readonly realOwners: boolean;
   /** Runs the next commands. */
   program: Program = here;
+  /** Commands run as with `--verbose`, so that the log shows operation ids and all checks. */
+  verbose = true;
   #lastCron = -1;
   readonly #background: Promise<void>[] = [];
   readonly #detached: Runner[] = [];
@@ -258,6 +260,7 @@ export class Stage implements Surroundings {
         err: (text) => say('err', text),
         tty: false,
         columns: 1000,
+        verbose: this.verbose,
       },
       asker: this.answers.length === 0 ? undefined : () => personAt(this.answers, say),
       signal,

@@ -165,6 +165,7 @@ const sentences: readonly Sentence[] = [
     act: (s, hook, code) => void s.hookCodes.set(hook, Number(code)),
     shown: true,
   },
+  { pattern: /^default output$/, act: (s) => void (s.verbose = false), shown: true },
   { pattern: /^wipe state$/, act: (s) => s.machines.wipe(s.who), shown: true },
   { pattern: /^disk (well|full)(?: for (\S+))?$/, act: disk, shown: true },
   {

@@ -28,6 +28,7 @@ test('a lost quorum is not blamed on the network of the ProxWarden host', () => 
 test('the lost quorum of the last of two nodes is reported once, with the blocked guest', () => {
   const w = world();
   w.view.leftAlone = { node: 'pve2', other: 'pve1', bootedAt: NOW };
+  w.view.quorate = false;
   const { inventory, observation, state } = w;
   const problems = [
     { kind: 'sight', cluster: 'home', text: 'cluster home: node pve2 has no quorum without pve1' },
@@ -39,5 +40,5 @@ test('the lost quorum of the last of two nodes is reported once, with the blocke
       ({ title }) => title,
     );
   assert.deepEqual(titles([blocked]), ['dns requires action']);
-  assert.deepEqual(titles([]), ['ProxWarden cannot monitor your guests']);
+  assert.deepEqual(titles([]), ['no quorum in home']);
 });

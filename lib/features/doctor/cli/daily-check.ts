@@ -10,7 +10,7 @@ import type { Session } from '../../../cli/session.ts';
 import { reportTrialWeek } from './trial-week.ts';
 
 const DAY_MS = 86_400_000;
-/** The delay before a daily check that could not run is retried. */
+/** The delay before a daily check is repeated if it could not run, or has found a problem. */
 const RETRY_MS = 3_600_000;
 
 /**
@@ -22,7 +22,10 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
   const { inventory, state, runtime, invocation, reporter } = session;
   const { ahead } = result.state;
   const now = runtime.clock.now();
-  const isDue = ahead !== null && Math.abs(now - ahead.at) >= DAY_MS;
+  // `status` and the reminders must not report a problem for a day after it was fixed.
+  const hasFindings =
+    (ahead?.found.length ?? 0) > 0 || Object.values(ahead?.ifNodeDies ?? {}).includes('blocked');
+  const isDue = ahead !== null && Math.abs(now - ahead.at) >= (hasFindings ? RETRY_MS : DAY_MS);
   // A broken inventory has already been reported, and it is no reason to release a backup.
   if (!isDue || inventory.standIn !== undefined || !isQuietRun(result)) return result.state;
   try {
@@ -65,7 +68,9 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
       container: null,
       text: `the daily check could not verify that a failover would work: ${messageOf(error)}`,
     });
-    return state.update((s) => void (s.ahead = { ...ahead, at: now - DAY_MS + RETRY_MS }));
+    return state.update(
+      (s) => void (s.ahead = { ...ahead, at: hasFindings ? now : now - DAY_MS + RETRY_MS }),
+    );
   }
 }
 

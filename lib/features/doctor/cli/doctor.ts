@@ -26,10 +26,12 @@ export async function runDoctor(args: DoctorArgs, invocation: Invocation): Promi
     invocation,
   );
   printWarnings(io, inventory.warnings);
+  // Naming guests asks for their details.
+  const brief = io.verbose !== true && args.names.length === 0;
   io.out(
     args.json
       ? toJson(doctorJson(diagnosis, facts.at))
-      : doctorReport(diagnosis, io.tty ? io.columns : Infinity, facts.at),
+      : doctorReport(diagnosis, io.tty ? io.columns : Infinity, facts.at, brief),
   );
   if (diagnosis.blind) return EXIT.failed;
   // A set-up may alert through cron mail, CI or this exit code, so a missing notification target is no failure.

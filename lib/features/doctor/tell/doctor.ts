@@ -23,19 +23,17 @@ const MAX_LISTED = 20;
 /** The widest name column in a terminal of fewer than 100 columns. */
 const NARROW_NAME = 16;
 
-/** `columns`: Infinity disables line wrapping. `now`: epoch ms. */
-export function doctorReport(diagnosis: Diagnosis, columns: number, now: number): string {
+/** `columns`: Infinity disables line wrapping. `now`: epoch ms. `brief`: omits the subjects that are ok. */
+export function doctorReport(diagnosis: Diagnosis, columns: number, now: number, brief = false): string {
   const blocks: string[] = [];
   for (const group of groupedFindings(diagnosis.findings)) blocks.push(findingBlock(group, columns));
   const clusters = [...new Set(diagnosis.lines.map((line) => line.cluster))];
-  for (const cluster of clusters)
-    blocks.push(
-      subjectBlock(
-        cluster,
-        diagnosis.lines.filter((line) => line.cluster === cluster),
-        columns,
-      ),
+  for (const cluster of clusters) {
+    const lines = diagnosis.lines.filter(
+      (line) => line.cluster === cluster && !(brief && line.level === 'ok'),
     );
+    if (lines.length > 0) blocks.push(subjectBlock(cluster, lines, columns));
+  }
   for (const cluster of clusters) {
     const those = diagnosis.consequences.filter((c) => c.cluster === cluster);
     const rows = predictionRows(those, now);

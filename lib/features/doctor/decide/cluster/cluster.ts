@@ -140,7 +140,7 @@ function checkStandalone(
       'standalone',
       about,
       failedGate.length === 0
-        ? 'no other node can report the failure of this stand-alone node, and it is not fenced automatically; a failover would need your confirmation (`proxwarden fence confirm`) or a plug that reports power off'
+        ? 'no other node can report the failure of this stand-alone node, and it is not fenced automatically; a failover would need your confirmation (`proxwarden failover --node NODE`) or a plug that reports power off'
         : `this is a stand-alone node, so failed guests are restarted in place; if the node failed, no other node would take over ${listed(failedGate.map((c) => c.guest.name))}`,
       failedGate.length === 0
         ? null

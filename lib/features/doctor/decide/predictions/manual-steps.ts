@@ -1,4 +1,5 @@
 /** Finds the commands that unblock a failover, by trying them on a simulated observation. Pure. */
+import { failoverNodeCommand, plugOffCommand } from '../../../../decide/nodes/failover-advice.ts';
 import type { ProtectedGuest } from '../../../../model/inventory/inventory.ts';
 import type { Decision, FailoverRequest } from '../../../../model/decision.ts';
 import { decide } from '../../../../decide/decide.ts';
@@ -37,7 +38,9 @@ export function findManualSteps(
     const failedGate = decision.gates.find((g) => !g.ok);
     if (
       request === undefined &&
-      (failedGate === undefined || ruleOf(failedGate).allowsManualFailover === true)
+      (failedGate === undefined ||
+        failedGate.confirms !== undefined ||
+        ruleOf(failedGate).allowsManualFailover === true)
     )
       request = { container: guest.name, mode: 'by-hand' };
     else if (failedGate === undefined) break;
@@ -63,17 +66,19 @@ export function findManualSteps(
   }
   const failedGate = decision.gates.find((g) => !g.ok) ?? null;
   const done = decision.kind === 'failover';
+  const plugOff = confirmed ? plugOffCommand(inventory, supposed.observation, { cluster, node }) : null;
+  // Either command asks for the confirmation. Only one guest at a time can be given a backup.
+  const failover = (wish: FailoverRequest): string =>
+    wish.backup === undefined && decision.action?.sourceAlive === false
+      ? failoverNodeCommand(inventory, { cluster, node })
+      : manualFailoverCommand(guest.name, wish);
   return {
     outcome: done ? 'by-hand' : 'blocked',
     decision: first,
     action: decision.action,
     twoCopies: reliesOnOfflineStatus(decision),
-    commands: done
-      ? [
-          ...(confirmed ? [`proxwarden fence confirm ${cluster}/${node}`] : []),
-          ...(request === undefined ? [] : [manualFailoverCommand(guest.name, request)]),
-        ]
-      : [],
+    commands:
+      done && request !== undefined ? [...(plugOff === null ? [] : [plugOff]), failover(request)] : [],
     needsConfirmation: done && confirmed,
     stuck: done ? (first.gates.find((g) => !g.ok) ?? null) : failedGate,
   };

@@ -93,7 +93,15 @@ function afterRecoveryOf(
   return {
     ...waiting,
     outcome: 'by-hand',
-    commands: [...new Set([...commands, ...later.commands])],
+    // `failover --node` has left this guest behind, since what it needs was still down.
+    commands: [
+      ...new Set([
+        ...commands,
+        ...later.commands.map((command) =>
+          commands.includes(command) ? `proxwarden failover ${later.container}` : command,
+        ),
+      ]),
+    ],
     needsConfirmation: [...recovered, later].some((each) => each.needsConfirmation),
     cause: before.cause,
   };

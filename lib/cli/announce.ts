@@ -1,0 +1,52 @@
+/** Records and notifies the start or end of a pause or maintenance, which other operators must know of. */
+import { InventoryError } from '../inventory/problems.ts';
+import { noticeOf } from '../tell/notify/notices.ts';
+import { messageOf, rethrowUnlessExpected } from '../util/errors.ts';
+import type { Invocation } from './command.ts';
+import type { CommonArgs } from './directories.ts';
+import { recordEvents } from './event-log.ts';
+import { openSession } from './session.ts';
+import { printWarnings } from './terminal/print.ts';
+
+interface Change {
+  /** Null: a node, or all guests. */
+  readonly container: string | null;
+  readonly text: string;
+}
+
+/**
+ * Call this once the change is stored: it applies whatever fails here. `local`: the directory of the event log. A
+ * notification that cannot be delivered stays queued for the next run.
+ */
+export async function announce(
+  changes: readonly Change[],
+  local: string,
+  args: CommonArgs,
+  invocation: Invocation,
+): Promise<void> {
+  if (changes.length === 0) return;
+  const { io, runtime, signal } = invocation;
+  const at = runtime.clock.now();
+  const events = changes.map((change) => ({ kind: 'brake' as const, ...change }));
+  recordEvents(
+    local,
+    events.map((event) => ({ at, ...event })),
+    (why) => printWarnings(io, [why]),
+  );
+  try {
+    // With `steps`, an invalid inventory is not reported again.
+    const session = await openSession(args, invocation, {
+      lenient: true,
+      despiteBroken: true,
+      quiet: true,
+      steps: true,
+    });
+    session.notifier.add(events.flatMap((event) => noticeOf(event, at) ?? []));
+    await session.close();
+  } catch (error) {
+    rethrowUnlessExpected(error, signal);
+    // A pause works without an inventory, and then there is nobody to notify.
+    if (!(error instanceof InventoryError))
+      printWarnings(io, [`no notification was sent: ${messageOf(error)}`]);
+  }
+}

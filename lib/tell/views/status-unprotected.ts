@@ -1,0 +1,44 @@
+/** Names, for `status`, the guests that no failover would bring back. Pure. */
+import { isVmidOfGuest } from '../../decide/copies/clusters-and-vmids.ts';
+import { labelWithName } from '../../model/rehearsal.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import { PROXWARDEN_TAG } from '../../model/copies/lineage.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import type { State } from '../../model/state/state.ts';
+import { listed } from '../../util/text.ts';
+
+const MAX_NAMED = 20;
+
+/** One line for each reason. Stopped guests, ProxWarden's copies and guests of Proxmox HA need no entry. */
+export function unprotectedLines(
+  { guests }: Pick<Inventory, 'guests'>,
+  { containers }: Pick<State, 'containers'>,
+  observation: Observation | null,
+): string[] {
+  const entries = Object.values(guests);
+  const unlisted = Object.values(observation?.clusters ?? {}).flatMap(({ cluster, guests: seen, ha }) => {
+    const current = new Set(
+      Object.values(containers).flatMap((record) =>
+        record.current?.cluster === cluster ? [record.current.vmid] : [],
+      ),
+    );
+    return seen
+      .filter(
+        ({ vmid, status, tags }) =>
+          status === 'running' && !current.has(vmid) && !tags.includes(PROXWARDEN_TAG),
+      )
+      .filter(({ vmid }) => !ha.some(({ sid }) => sid.endsWith(`:${vmid}`)))
+      .filter(({ vmid }) => !entries.some((guest) => isVmidOfGuest(guest, cluster, vmid)))
+      .toSorted((a, b) => a.vmid - b.vmid)
+      .map(labelWithName);
+  });
+  const line = (why: string, names: readonly string[], advice = ''): string[] =>
+    names.length === 0 ? [] : [`not protected (${why}): ${listed(names, MAX_NAMED)}${advice}`];
+  const inMode = (mode: string): string[] =>
+    entries.filter((guest) => guest.mode === mode).map(({ name }) => name);
+  return [
+    ...line('not in the inventory', unlisted, '; to add new guests, run `proxwarden init`'),
+    ...line('mode: observe', inMode('observe')),
+    ...line('mode: off', inMode('off')),
+  ];
+}

@@ -1,0 +1,23 @@
+- default output
+- cron
+- run doctor
+- expect not said /\n +ok |fence confirm/
+- expect said /proxwarden failover --node pve1/
+- run doctor --verbose
+- expect said /\n +ok +node +pve2/
+- run audit
+- expect not said /fence confirm/
+- kill pve1
+- cron 3
+- run failover web --dry-run
+- expect said /FAIL +proof[^]*failover --node pve1`/
+- expect not said / pass /
+- run failover web --dry-run --verbose
+- expect said / pass +backup/
+- run failover --node pve1 --confirm-off pve1
+- expect said /web. failover started[^]*web. failover done/
+- expect not said /op#/
+- cron
+- run status
+- expect said /not protected \(not in the inventory\). CT 104 \(wiki\);/
+- expect not said /op#/

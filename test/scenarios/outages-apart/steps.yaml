@@ -1,0 +1,22 @@
+- cron
+- kill pve1
+- cron 3
+- expect mail /pve1 is down/
+- revive pve1
+- cron 1 --for 55s --every 10s
+- expect mail /Resolved. .* are up/
+- kill pve1
+- cron 3
+- expect mail /pve1 is down/
+- run failover --node pve1 --confirm-off pve1
+- revive pve1
+- cron
+- kill pve2
+- cron 3
+- expect mail /pve2 is down/
+- revive pve2
+- wait 25s
+- break web
+- cron
+- run status
+- expect not said /pve2 is down/

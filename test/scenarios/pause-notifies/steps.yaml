@@ -1,0 +1,17 @@
+- cron
+- run unpause
+- expect no mail
+- run pause --for 1h --reason rewiring
+- expect mail /paused by anna.*rewiring/
+- run unpause
+- expect mail /unpaused by anna/
+- run maintenance web db --for 1h
+- expect mail /web and db are in maintenance/
+- run maintenance end web db
+- expect mail /web and db. maintenance ended by anna/
+- run maintenance --node pve1 --for 1h
+- expect mail /node home.pve1 is in maintenance/
+- run maintenance end --node pve1
+- expect mail /maintenance of node home.pve1 ended/
+- cron
+- expect not said /mail/

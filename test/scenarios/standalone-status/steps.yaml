@@ -1,0 +1,12 @@
+- cron
+- kill pve1
+- cron 3
+- run backup list web
+- expect said /would be used/
+- run failover --node pve1 --confirm-off pve1
+- run status
+- expect not said /cannot monitor/
+- cron
+- run status
+- expect said /attic is unreachable/
+- expect not said /cannot monitor/

@@ -1,0 +1,12 @@
+- cron
+- run audit
+- expect said /fence off pve1 --yes pve1\n.*failover --node pve1/
+- kill pve1
+- cron 3
+- run status
+- expect said /fence off pve1 --yes pve1.*failover --node pve1`/
+- run fence off pve1 --yes pve1
+- answer yes
+- answer yes
+- run failover --node pve1
+- expect running web on pve2
