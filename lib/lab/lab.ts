@@ -172,7 +172,10 @@ export class Lab implements LabControl {
   }
 
   /** For faults of storages and backup servers, and for volumes that root creates. */
-  get storages(): Pick<Storages, 'servers' | 'spoilChunk' | 'misread' | 'notesOf' | 'addDisk' | 'harmed'> {
+  get storages(): Pick<
+    Storages,
+    'servers' | 'spoilChunk' | 'misread' | 'killTar' | 'notesOf' | 'addDisk' | 'harmed'
+  > {
     return this.#world.storages;
   }
 

@@ -125,6 +125,8 @@ export const Operation = z.object({
     whole: z.string().optional(),
     /** A backup whose restores have aborted, and their tasks; absent: there is none. */
     unreadable: z.object({ volid: z.string(), upids: z.array(z.string()) }).optional(),
+    /** A copy whose restores ended with OK but left it incomplete, and their tasks; absent: there is none. */
+    incomplete: z.object({ node: z.string(), vmid: z.number().int(), upids: z.array(z.string()) }).optional(),
     /** ProxWarden has set `protected` on that volid and has to clear it. */
     weProtected: z.boolean(),
     /** The original's onboot before ProxWarden changed it. */

@@ -28,6 +28,7 @@ import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import { markRestored } from '../../model/phase.ts';
 import { assertBridges } from './bridges.ts';
+import { wasRestoredIncompletely } from './incomplete-restore.ts';
 
 /** A concurrent config change may happen once, but is unlikely to recur. */
 const TRIES = 3;
@@ -118,6 +119,10 @@ async function tryPromote(
         : `it now contains ${standby.source}`;
   if (there === null || standby === undefined || why !== null)
     throw new StandbyUnusableError(`${standbyName(copy, copy.cluster)} cannot be used: ${why ?? ''}`);
+  if (copy.type !== 'qemu' && (await wasRestoredIncompletely(context, api, copy)))
+    throw new StandbyUnusableError(
+      `${standbyName(copy, copy.cluster)} cannot be used: its restore was incomplete`,
+    );
   op.data.tested = standby.tested;
   operations.save(op);
   try {

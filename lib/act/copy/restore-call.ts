@@ -8,12 +8,14 @@ import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts'
 import { explicitMounts, storageForDisk } from '../../decide/target/mounts.ts';
 import { BlockedError } from '../../util/errors.ts';
 import { replacementOf } from '../../model/cluster/resource-mappings.ts';
-import type { RestoreRequest } from '../../pve/api.ts';
+import type { PveApi, RestoreRequest } from '../../pve/api.ts';
 import { isTagRefused } from '../../pve/http/failure.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { restoreByPct, ROOT_USER } from './pct.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { TaskRequest } from '../operation/task.ts';
+import { isPbsSnapshot } from '../../model/cluster/volid.ts';
+import { mustRestoreAgain, replacesIncompleteCopy } from './incomplete-restore.ts';
 
 /**
  * Builds a restore request for `runTask` with the same record. The archive may be new, with a config that has not been
@@ -28,7 +30,7 @@ export async function buildRestoreCall(
   config: ArchivedConfig,
   request: Omit<RestoreRequest, 'storage' | 'mounts' | 'force'>,
   replaces: () => Promise<boolean> = () => Promise.resolve(false),
-): Promise<Pick<TaskRequest, 'prepare' | 'issue' | 'owner' | 'writesTo'>> {
+): Promise<Pick<TaskRequest, 'prepare' | 'issue' | 'owner' | 'writesTo' | 'mustRepeat'>> {
   const { op, signal } = context;
   const guest = await guestWithLayout(context, { cluster, node }, config);
   const { restoreStorage } = guest.failover;
@@ -46,8 +48,14 @@ export async function buildRestoreCall(
     return value === null ? [] : [[device.key, value] as const];
   });
   let force = false;
-  const prepare = async (): Promise<void> => {
-    force = await replaces();
+  const prepare = async (api: PveApi): Promise<void> => {
+    force = (await replacesIncompleteCopy(context, api, { node, vmid: request.vmid })) || (await replaces());
+  };
+  const usesTar = config.vm === undefined && !isPbsSnapshot(request.volid);
+  const common: Pick<TaskRequest, 'prepare' | 'writesTo' | 'mustRepeat'> = {
+    prepare,
+    writesTo,
+    ...(usesTar ? { mustRepeat: (api, task) => mustRestoreAgain(context, api, task) } : {}),
   };
   const whole = (): RestoreRequest => ({
     ...request,
@@ -58,8 +66,7 @@ export async function buildRestoreCall(
   });
   if (guest.failover.restoreVia === 'api')
     return {
-      writesTo,
-      prepare,
+      ...common,
       issue: async (api) => {
         try {
           return await api.restore(node, whole(), { signal });
@@ -73,8 +80,7 @@ export async function buildRestoreCall(
     };
   return {
     owner: ROOT_USER,
-    writesTo,
-    prepare,
+    ...common,
     issue: (api) =>
       restoreByPct(context, { cluster, node, request: whole(), config }, api, record.task?.before ?? []),
   };

@@ -25,6 +25,7 @@ import { runTask } from '../operation/task.ts';
 import { originOf, planBridges } from '../../decide/target/bridges.ts';
 import { assertBridges, replacedNets } from './bridges.ts';
 import { excludedFromBackup } from '../../decide/target/omissions.ts';
+import { isIncomplete } from './incomplete-restore.ts';
 
 /** The copy of an attempt. After an attempt whose copy was started, the next one takes the next epoch and vmid. */
 export interface AttemptCopy {
@@ -81,7 +82,7 @@ export async function restoreOnce(
       throw error;
     if ((await ownRestoreStatus(context, copy, there)) !== null) throw error;
     assertOwnCopy(context, there, copy, error);
-    if (there.lock !== null) throw error;
+    if (there.lock !== null || isIncomplete(context, copy)) throw error;
   }
   const made = await readCopy(context, api, copy);
   if (made !== null) assertOwnCopy(context, made, copy);

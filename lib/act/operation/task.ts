@@ -37,6 +37,8 @@ export interface TaskRequest {
   readonly prepare?: (api: PveApi) => Promise<void>;
   /** Sends the POST or DELETE and returns the UPID. Called again only if it is proven to have created no task. */
   readonly issue: (api: PveApi) => Promise<string>;
+  /** Checks the result of a task that has succeeded, and returns whether to request the task again. */
+  readonly mustRepeat?: (api: PveApi, task: TaskRecord & { readonly upid: string }) => Promise<boolean>;
   /** The task's user, if it comes from a shell (`root@pam`); undefined: the token's own. */
   readonly owner?: string | undefined;
   readonly limitMs?: number;
@@ -54,6 +56,22 @@ export interface TaskRequest {
  * PveError with the log line that shows the cause.
  */
 export async function runTask(
+  context: OperationContext,
+  record: StepRecord,
+  request: TaskRequest,
+): Promise<void> {
+  for (;;) {
+    await runTaskOnce(context, record, request);
+    const { task } = record;
+    if (request.mustRepeat === undefined || task?.upid == null) return;
+    const api = await quorateApi(context, request.cluster);
+    if (!(await request.mustRepeat(api, { ...task, upid: task.upid }))) return;
+    record.task = null;
+    context.operations.save(context.op);
+  }
+}
+
+async function runTaskOnce(
   context: OperationContext,
   record: StepRecord,
   request: TaskRequest,

@@ -53,6 +53,13 @@ export async function extract(
         : ((await connectionLost(world, worker, server, request.node)) ??
             snapshotProblems(world, request, archive)),
     );
+    // lxc-usernsexec exits with 0 when a signal ends its program, so the task goes on (measured on 9.2.11).
+    if (!snapshot && /^unprivileged: 1$/m.test(archive.config) && world.storages.losesTar(request.node)) {
+      world.core.event(`${request.node}: CT ${request.vmid} loses its tar`);
+      await filling.writeHalf();
+      for (const disk of disks) disk.content = { ...disk.content, services: [] };
+      return;
+    }
     const error = writeError ?? (isTooSmall ? NO_SPACE : await filling.writeHalf());
     if (error !== null) failWith(writeProblems(error, snapshot));
   } catch (error) {

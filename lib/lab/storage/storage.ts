@@ -71,6 +71,8 @@ export class Storages {
   readonly servers: BackupServers;
   /** Nodes that corrupt every archive they read, because of a faulty memory module. */
   readonly #misreading = new Set<string>();
+  /** A node for each restore whose `tar` will be killed there. */
+  readonly #doomedTars: string[] = [];
   /** ISOs and snippets: `local:iso/debian.iso@pve1` */
   readonly #files = new Set<string>();
   disks: Disk[] = [];
@@ -186,6 +188,17 @@ export class Storages {
 
   misreads(node: string): boolean {
     return this.#misreading.has(node);
+  }
+
+  /** Kills the `tar` of the node's next restore of an unprivileged container, as the OOM killer does. */
+  killTar(node: string): void {
+    this.#doomedTars.push(node);
+  }
+
+  /** Whether the `tar` that runs on the node now is killed. */
+  losesTar(node: string): boolean {
+    const at = this.#doomedTars.indexOf(node);
+    return at >= 0 && this.#doomedTars.splice(at, 1).length > 0;
   }
 
   /** Fills a storage. `node`: only there, for storages that are not shared. */

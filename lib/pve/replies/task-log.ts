@@ -46,3 +46,12 @@ export function rootCauseLine(decisive: string, log: readonly string[]): string 
     .map((line) => line.replace(/^INFO:\s*/, '').trim());
   return lines.find((line) => ERROR_WORDS.test(line) && !SECONDARY_ERRORS.test(line)) ?? null;
 }
+
+/**
+ * Whether the log of a container's successful restore shows that `tar` did not finish: it prints its totals last, and
+ * Proxmox VE then merges the configs. A restore from a backup server logs no such line.
+ */
+export function isExtractionCutShort(log: readonly string[]): boolean {
+  const has = (start: string): boolean => log.some((line) => line.startsWith(start));
+  return has('extracting archive ') && has('merging backed-up ') && !has('Total bytes read:');
+}

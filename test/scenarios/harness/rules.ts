@@ -278,6 +278,10 @@ export class Rules {
     const until = this.#ranUntil.get(key) ?? 0;
     // A restore has deleted its disks, and has ended before it wrote a config with a name.
     if (this.#cleaned.has(key) && /^(CT|VM )\d+$/.test(one?.hostname ?? '')) return true;
+    // Its last restore was incomplete, and it has not been started since.
+    const life = new RegExp(`^${one?.node}: CT ${vmid} (loses its tar|\\S+ restored from|\\S+ started)`);
+    const events = this.#labs.all.flatMap((lab) => lab.events.filter(({ text }) => life.test(text)));
+    if (events.at(-2)?.text.endsWith('loses its tar') === true) return true;
     return (
       guests.some((c) => c !== one && c.hostname === one?.hostname) &&
       // The time of a backup is in whole seconds.

@@ -1,0 +1,12 @@
+- cron
+- kill the next tar on pve2
+- kill the next tar on pve2
+- kill the next tar on pve2
+- kill the next tar on pve3
+- wait 20s
+- kill pve1
+- 'after /PUT .*pve3.lxc.1000101.config/: runner dies'
+- cron 8
+- expect running web on pve3
+- expect answers web
+- expect 1 calls of /POST .*status.start/

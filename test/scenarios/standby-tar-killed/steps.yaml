@@ -1,0 +1,10 @@
+- kill the next tar on pve2
+- run standby refresh web
+- expect exit 0
+- expect said /restoring again/
+- cron
+- wait 20s
+- kill pve1
+- cron 3
+- expect answers web
+- expect 2 calls of /POST .*pve2.lxc( |$)/
