@@ -1,5 +1,5 @@
 /** The gates of a failover, in addition to those that every action must pass. Pure. */
-import { awaitingConfirmation } from './nodes/failover-advice.ts';
+import { awaitingConfirmation, failoverNodeCommand } from './nodes/failover-advice.ts';
 import { detailOfCopy } from '../model/cluster/guest-lookup.ts';
 import { newerReplicaText, rememberedReplicas } from './backups/replicas.ts';
 import { guestLabel } from '../model/cluster/guest-kind.ts';
@@ -118,6 +118,7 @@ export function proofGate(
       copy: other,
       observation: seen,
       probes: how.isSource ? probes : [],
+      confirmCommand: how.isSource ? failoverNodeCommand(input.inventory, other) : undefined,
       inventory: input.inventory,
       state: input.state,
       now,

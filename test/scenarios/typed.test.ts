@@ -160,11 +160,11 @@ const Cluster = z.looseObject({
 /** Adds `- manual` to the fences of the named nodes, as an operator would. */
 function takeWords(stage: Stage, text: string): void {
   const folder = join(stage.folder, 'inventory');
-  const named = [...text.matchAll(/fence confirm (\S+)\/([\w-]+)/g)];
+  const named = [...text.matchAll(/(?:fence confirm|failover --node) (?:(\S+)\/)?([\w-]+)/g)];
   for (const file of readdirSync(folder).filter((name) => name.endsWith('.yaml'))) {
     const path = join(folder, file);
     const document = Cluster.parse(parse(readFileSync(path, 'utf8')));
-    for (const [, cluster = '', node = ''] of named) {
+    for (const [, cluster = document.cluster, node = ''] of named) {
       if (document.cluster !== cluster) continue;
       const nodes = (document.nodes ??= {});
       const { fence = [], ...rest } = nodes[node] ?? {};

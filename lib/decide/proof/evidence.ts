@@ -28,6 +28,8 @@ export interface ProofInput extends Situation {
   readonly copy: Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>;
   /** Check results for the guest's addresses, as fresh as the observation. */
   readonly probes: readonly ProbeResult[];
+  /** The command to advise for confirming that the copy's node is off. Default: `fence confirm`. */
+  readonly confirmCommand?: string | undefined;
 }
 
 export interface Evidence {
@@ -82,6 +84,7 @@ export interface Evidence {
   readonly isSeenByWitness: boolean;
   /** The inventory accepts a manual confirmation that the node is off. */
   readonly confirmable: boolean;
+  readonly confirmCommand: string;
   /** Names two fences that contradict each other. */
   readonly conflict: string | null;
   /** A fence that reports "on". */
@@ -145,6 +148,7 @@ export function evidenceOf(input: ProofInput): Evidence {
     witness,
     isSeenByWitness: view?.pair?.witness?.result === 'online',
     confirmable: fencesOf(inventory, { cluster, node: name }).some((f) => f.driver === 'manual'),
+    confirmCommand: input.confirmCommand ?? `proxwarden fence confirm ${cluster}/${name}`,
     conflict: fenceContradiction(switches),
     on: switches.find((f) => f.power === 'on') ?? null,
     canaries: canaryShortfall(inventory, observation, cluster, { state, fromOutside }),

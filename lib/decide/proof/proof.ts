@@ -312,7 +312,7 @@ function powerOffStep(e: Evidence): string {
 }
 
 /** The command with which an operator confirms that a node is off. */
-function confirmStep({ cluster, node, confirmable }: Evidence): string {
-  const command = `run \`proxwarden fence confirm ${cluster}/${node}\``;
+function confirmStep({ confirmable, confirmCommand }: Evidence): string {
+  const command = `run \`${confirmCommand}\``;
   return confirmable ? command : `add \`- manual\` to its fence in the inventory and ${command}`;
 }

@@ -1,0 +1,10 @@
+- cron
+- wait 25h
+- cron
+- run status
+- expect said /web needs a manual failover/
+- run backup
+- wait 1h
+- cron
+- run status
+- expect said /web fails over automatically/
