@@ -15,7 +15,8 @@ export const backup = defineCommand({
       .option('all', {
         type: 'boolean',
         default: false,
-        describe: 'with prune: apply the policy to the backups of your own jobs too',
+        describe:
+          'with list: inspect and show all backups; with prune: apply the policy to the backups of your own jobs too',
       })
       .example('$0 backup dns', 'run vzdump, and verify that the archive exists')
       .example('$0 backup list dns', 'show which backup a failover would use, and why not the others')

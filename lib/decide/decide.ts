@@ -34,6 +34,7 @@ import { outdatedAt } from '../model/cluster/outdated-view.ts';
 import { outdatedGate } from './copies/outdated-view.ts';
 import { afterOlderCopyStop, recoveryGate, withOlderCopyStop } from './outdated-recovery.ts';
 import { ruleOf } from '../model/gate-rules.ts';
+import { storageInCluster } from '../model/inventory/backup-storages.ts';
 
 /** The guests that are not `mode: off`, by priority and name. */
 export function managedGuests(inventory: Inventory): ProtectedGuest[] {
@@ -302,8 +303,9 @@ function restoreQueueGate(
   // A failover that restores nothing needs no place in the queue.
   if (request !== undefined || target !== undefined || action.standby !== undefined) return null;
   const { cluster, backup } = guest;
+  const storage = storageInCluster(guest, cluster, action.takes?.backups ?? backup.storage);
   const mayBegin = preparesAhead(action) ? whyPreparationWaits : whyRestoreWaits;
-  const why = mayBegin(inventory.limits, pendingCopies, action.target, `${cluster}/${backup.storage}`);
+  const why = mayBegin(inventory.limits, pendingCopies, action.target, `${cluster}/${storage}`);
   return why === null ? null : fail('turn', why, 'wait for the next run');
 }
 

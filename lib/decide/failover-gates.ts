@@ -29,16 +29,19 @@ import type { ObservedStandby } from '../model/copies/standby.ts';
 import type { Placement } from './target/placement.ts';
 import { isProofSufficient, proofOf, stepsToRaiseProof } from './proof/proof.ts';
 import { insufficientProofText, proofSummary, proofText } from './proof/proof-text.ts';
-import { guestForCluster, targetLabel } from './copies/clusters-and-vmids.ts';
+import { targetLabel } from './copies/clusters-and-vmids.ts';
 import type { Blocker, RestoreIssue } from './target/issue.ts';
 import { decideRetirement } from './proof/autostart-block.ts';
-import { freshBackupGate, backupListProblem } from './backups/fresh-backup.ts';
+import { backupListProblem, planFreshBackup } from './backups/fresh-backup.ts';
 import { configMoveGate } from './copies/same-vmid.ts';
 import { sourceStoppedBy } from './source-gate.ts';
 import { unlistedBackup } from './standby/choose.ts';
 import { archiveOf } from '../model/cluster/volid.ts';
 import { pendingWatchdog, watchdogText, withWatchdogOff } from './nodes/watchdog.ts';
 import { INTERNAL } from '../model/internal.ts';
+import { backupsForTargets, newerBackupDoubt } from './backups/storages.ts';
+import { backupStoragesText } from '../model/inventory/backup-storages.ts';
+import { homeOf } from './copies/home.ts';
 
 export function unobservedClusterGate({ name, cluster: home }: ProtectedGuest, other: Copy): Gate {
   return fail(
@@ -179,31 +182,29 @@ export function backupGate(
   view: ClusterView,
   current: Copy,
   { alive, standby }: { readonly alive: boolean; readonly standby: ObservedStandby | null },
-): { gate: Gate; choice: BackupChoice | null } {
+): { gate: Gate; choice: BackupChoice | null; storage?: string; unseen?: string | null } {
   const { guest, observation, record, request, now } = input;
+  const home = homeOf(guest, input.copies, observation);
+  const targets =
+    request?.to === undefined ? [...guest.nodes, ...(home === null ? [] : [home])] : [request.to];
   if (alive && request?.backup === undefined)
-    return {
-      choice: null,
-      gate: freshBackupGate(
-        view,
-        guestForCluster(guest, current.cluster),
-        current,
-        observation.backups,
-        record,
-      ),
-    };
+    return { choice: null, ...planFreshBackup(input, view, current, targets) };
   const macs = knownMacs(guest, current, observation, record);
   const wroteUntil = alive ? now : mayHaveWrittenUntil(input.state, input.inventory, current, now);
   const rules = { guest, current, macs, now, wroteUntil, named: request?.backup };
   const unlisted = standby === null ? null : unlistedBackup(standby, { guest, current, observation });
-  const choice = chooseBackup([...observation.backups, ...(unlisted === null ? [] : [unlisted])], rules);
+  const backups = backupsForTargets(guest, current, targets, observation);
+  const choice = chooseBackup([...backups, ...(unlisted === null ? [] : [unlisted])], rules);
   const { chosen } = choice;
   const unread = backupListProblem(observation, guest, current);
   if (chosen === null && unread !== null) return { choice, gate: unreadableListGate(unread) };
   const isConfigRead =
     record.identity?.vmid === current.vmid || detailOfCopy(observation, current) !== undefined;
-  if (chosen === null)
-    return { choice, gate: noBackupGate(choice, rules, observation.backups, isConfigRead) };
+  const unseen = newerBackupDoubt(guest, current, observation);
+  if (chosen === null) {
+    const gate = noBackupGate(choice, rules, observation.backups, isConfigRead);
+    return { choice, gate: unseen === null ? gate : { ...gate, evidence: `${gate.evidence}; ${unseen}` } };
+  }
   if (standby !== null && !isSameArchive(chosen.volid, standby.source)) {
     const evidence = `the standby was restored from ${standby.source}, but the backup to use is ${chosen.volid}`;
     return { choice, gate: fail('standby', evidence, null) };
@@ -214,7 +215,11 @@ export function backupGate(
       : choice.doubt;
   const lost = `${chosen.volid}, ${backupAgeText(chosen, rules)}; data written since then is lost${choice.isEarlier === true ? `; ${guestLabel(current)} was restored from this backup, and has no usable newer one` : ''}`;
   const replica = newerReplicaText(rememberedReplicas(input.state, current), current, chosen.at);
-  return { choice, gate: pass('backup', [lost, doubt, replica].filter((part) => part !== null).join('; ')) };
+  return {
+    choice,
+    unseen,
+    gate: pass('backup', [lost, doubt, unseen, replica].filter((part) => part !== null).join('; ')),
+  };
 }
 
 /** Whether a backup exists is unknown, so every run retries. */
@@ -235,6 +240,7 @@ function noBackupGate(
 ): Gate {
   const { guest, current } = rules;
   const { name, backup } = guest;
+  const storages = backupStoragesText(guest, guest.cluster);
   const unlessAccepted = (usable: BackupView, evidence: string, flip: string): Gate => ({
     ...fail('backup', evidence, flip),
     [INTERNAL]: { acceptable: acceptedBackup(usable, rules) },
@@ -251,7 +257,7 @@ function noBackupGate(
   if (named !== undefined && !backups.some((b) => isSameArchive(b.volid, named)))
     return fail(
       'backup',
-      `there is no backup ${named} of ${name} on ${backup.storage}`,
+      `there is no backup ${named} of ${name} on ${storages}`,
       `run \`proxwarden backup list ${name}\` to see the available backups`,
     );
   const undated = isClockWrong === true ? rejected.at(-1) : undefined;
@@ -265,13 +271,13 @@ function noBackupGate(
   if (unclaimed !== undefined)
     return unlessAccepted(
       unclaimed,
-      `${guestLabel(current)} has backups on ${backup.storage}, but they cannot be matched to ${name} because ${isConfigRead ? 'its config has no MAC address or SMBIOS UUID' : `${current.node} stopped responding before the guest's MAC addresses were read`}`,
+      `${guestLabel(current)} has backups on ${storages}, but they cannot be matched to ${name} because ${isConfigRead ? 'its config has no MAC address or SMBIOS UUID' : `${current.node} stopped responding before the guest's MAC addresses were read`}`,
       `if no other cluster writes backups to that storage, run ${acceptLossCommand(guest, unclaimed, rules)}`,
     );
   const reasons = rejected.slice(0, 3).map((r) => `${r.what}: ${r.why}`);
   return fail(
     'backup',
-    `no usable backup of ${guestLabel(current)} on ${backup.storage}${reasons.length > 0 ? ` (${reasons.join('; ')})` : ''}`,
+    `no usable backup of ${guestLabel(current)} on ${storages}${reasons.length > 0 ? ` (${reasons.join('; ')})` : ''}`,
     'create a backup, or correct backup.storage',
   );
 }

@@ -40,6 +40,7 @@ import {
 import { originOf, planBridges } from './target/bridges.ts';
 import { bridgeOf } from '../model/cluster/nets.ts';
 import { formerDisks } from './target/disk-layout.ts';
+import { summarizeRejections } from './backups/choose.ts';
 
 export interface FailoverOutcome {
   readonly gates: readonly Gate[];
@@ -169,6 +170,7 @@ function decideWith(input: GuestCase, standby: ObservedStandby | null): Failover
     current,
     observation,
     backup: backup.choice?.chosen ?? null,
+    backupStorage: backup.storage,
     memory: config?.memory ?? input.record.identity?.memMax ?? null,
     memoryUsed: input.record.identity?.memUsed ?? null,
     diskUsed: input.record.identity?.diskUsed,
@@ -207,7 +209,7 @@ function decideWith(input: GuestCase, standby: ObservedStandby | null): Failover
   gates.push(...restoreGates([...issues, ...placement.losses]), targetGate(guest, placement));
   const rejected = [
     ...placement.rejected.map(({ what, why }) => ({ what, why })),
-    ...(backup.choice?.rejected ?? []),
+    ...summarizeRejections(backup.choice?.rejected ?? []),
   ];
   const vmid = target === undefined ? null : vmidIn(target.cluster);
   if (target === undefined || vmid === null || gates.some((g) => !g.ok))
@@ -241,16 +243,17 @@ function decideWith(input: GuestCase, standby: ObservedStandby | null): Failover
         : { standby: { vmid: standby.vmid, node: standby.node, volid: standby.source } }),
       takes,
     },
-    why: describeAction(input, {
-      from: current,
-      to: targetLabel(target, guest.cluster),
-      vmid,
-      backup: chosen,
-      fence: [...fence],
-      alone: view.leftAlone,
-      stopped,
-      standby,
-    }),
+    why:
+      describeAction(input, {
+        from: current,
+        to: targetLabel(target, guest.cluster),
+        vmid,
+        backup: chosen,
+        fence: [...fence],
+        alone: view.leftAlone,
+        stopped,
+        standby,
+      }) + (backup.unseen == null ? '' : `; ${backup.unseen}`),
   };
 }
 

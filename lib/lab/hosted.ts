@@ -1,5 +1,6 @@
 /** Makes a storage's server and the QDevice fail with the guest or the node that has their address. */
-import { guestsOf } from './spec.ts';
+import { guestsOf, type WorldSpec } from './spec.ts';
+import type { LabControl } from './types.ts';
 import type { World } from './world.ts';
 
 export function followHosts(world: World): void {
@@ -8,6 +9,26 @@ export function followHosts(world: World): void {
     if (server !== undefined) follow(world, server, (up) => (up ? storages.mount(id) : storages.unmount(id)));
   if (spec.qdevice !== undefined)
     follow(world, spec.qdevice.host, (up) => nodes.setDevice(up ? 'votes' : 'away'));
+}
+
+/** Makes the storages of each lab fail with the node of another lab that has their server's address. */
+export function followOtherLabs(
+  labs: readonly { readonly spec: WorldSpec; readonly lab: LabControl }[],
+): void {
+  for (const { spec, lab } of labs)
+    for (const { id, server } of spec.storages)
+      for (const other of labs) {
+        const node = other.spec.nodes.find(({ ip }) => ip === server);
+        if (node === undefined || other.lab === lab) continue;
+        let wasUp = true;
+        other.lab.onChange(() => {
+          const { power, network } = other.lab.nodeStatus().find(({ name }) => name === node.name) ?? {};
+          if ((power === 'on' && network === 'up') === wasUp) return;
+          wasUp = !wasUp;
+          if (wasUp) lab.mount(id);
+          else lab.unmount(id);
+        });
+      }
 }
 
 /**

@@ -12,6 +12,7 @@ import type {
 } from './types.ts';
 import type { SharedArchives } from './storage/shared-archives.ts';
 import type { Lan } from './cluster/node-state.ts';
+import { followOtherLabs } from './hosted.ts';
 
 /** Opens one lab per world. The labs are independent but see the same backups, and one object controls them all. */
 export function openLabs(
@@ -24,9 +25,14 @@ export function openLabs(
   const first = new Lab({ ...options, world, lan, shelves });
   if (more.length === 0) return first;
   const { checker } = first;
+  const others = more.map((spec) => ({
+    spec,
+    lab: new Lab({ ...options, world: spec, lan, shelves, checker }),
+  }));
+  followOtherLabs([{ spec: world, lab: first }, ...others]);
   return new MultiLab(
     first,
-    more.map((other) => new Lab({ ...options, world: other, lan, shelves, checker })),
+    others.map(({ lab }) => lab),
   );
 }
 

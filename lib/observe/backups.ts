@@ -12,21 +12,16 @@ import type { ClusterView } from '../model/cluster/observation.ts';
 import type { BackupView, StorageDefinition } from '../model/cluster/storage.ts';
 import type { State } from '../model/state/state.ts';
 import { archiveOf, isPbsSnapshot } from '../model/cluster/volid.ts';
-import { macMismatch } from '../decide/backups/identity.ts';
 import { messageOf, PveError, rethrowUnlessRequestFailed } from '../util/errors.ts';
 import { isNoResponse } from '../pve/http/failure.ts';
 import type { PveReads, TaskListEntry } from '../pve/api.ts';
 import { groupBy } from '../util/lists.ts';
 import { listed as inWords } from '../util/text.ts';
 import { clusterSuffix } from '../model/fragments.ts';
+import { isUninspected } from '../decide/backups/choose.ts';
 
 /** Makes `Promise.any` continue with the next node. Each node's actual error is recorded separately. */
 const LISTING_FAILED = new Error('no list');
-/**
- * How many archives of a vmid are read per batch, newest first, and the maximum to read while none matches the guest.
- */
-const ARCHIVE_BATCH_SIZE = 10;
-const ARCHIVES_MAX = 50;
 const CONCURRENCY = 4;
 /** If a storage fails on this many nodes, it is not tried on the others. */
 const MAX_NODES_TRIED = 3;
@@ -35,21 +30,26 @@ const MAX_NODES_TRIED = 3;
  * so ProxWarden waits.
  */
 const SLOW_LISTING_TIMEOUT_MS = 60_000;
+const STATUS_TIMEOUT_MS = 5_000;
 /** The start of a task and the time of its backup come from the same clock, and may differ by this much. */
 const TASK_SLACK_MS = 5_000;
 
 export interface BackupStorageInput {
-  readonly api: Pick<PveReads, 'backups' | 'archivedConfig' | 'runningTasks'> & {
+  readonly api: Pick<PveReads, 'backups' | 'archivedConfig' | 'runningTasks' | 'storageStatus'> & {
     readonly inspect: Pick<PveReads['inspect'], 'storages' | 'nodeTime'>;
   };
   readonly view: ClusterView;
   readonly storage: string;
-  /** By vmid, the MACs that a matching backup contains; empty: unknown. */
-  readonly wanted: ReadonlyMap<number, readonly string[]>;
-  /** Backups that the state knows to be damaged, by archive. */
+  /** The vmids whose backups are returned. */
+  readonly wanted: ReadonlySet<number>;
+  /** Chooses the backups whose configs are read next. Called until it returns none that is unread. */
+  readonly toInspect: (backups: readonly BackupView[]) => readonly BackupView[];
+  /** Backups that the state knows to be damaged, by archive or volid. */
   readonly damaged: State['damagedBackups'];
-  /** Reads the configs of all backups, however many there are. */
-  readonly all?: boolean | undefined;
+  /** Other storages may have a backup too, so one that hangs is not waited for. */
+  readonly hasAlternatives?: boolean | undefined;
+  /** The only node to list through; undefined: any that has the storage. */
+  readonly through?: string | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -64,7 +64,8 @@ export interface BackupStorageResult {
 /** The backups of the wanted vmids, in one listing. */
 export async function readBackupStorage(input: BackupStorageInput): Promise<BackupStorageResult> {
   const { api, view, storage, wanted, signal } = input;
-  const { nodes, others } = nodesWithStorage(view, storage);
+  const { nodes: all, others } = nodesWithStorage(view, storage);
+  const nodes = all.filter((node) => node === (input.through ?? node));
   if (nodes.length === 0) {
     const why = others.length === 0 ? '' : ` (${others.join('; ')})`;
     const problem = `no responding node${clusterSuffix(view.cluster)} can access the backup storage ${storage}${why}`;
@@ -72,7 +73,8 @@ export async function readBackupStorage(input: BackupStorageInput): Promise<Back
   }
   const clockOffsets = await readClockOffsets(input);
   try {
-    const { node, listed } = await listBackupsViaNodes(api, nodes, storage, signal, { patient: true });
+    const asked = input.hasAlternatives === true ? await withoutHungNodes(input, nodes) : nodes;
+    const { node, listed } = await listBackupsViaNodes(api, asked, storage, signal, { patient: true });
     const dated = listed.map((b) => ({ ...b, at: backupCreatedAt(b, view, node) }));
     const clock = clusterClock(
       clockOffsets,
@@ -84,7 +86,10 @@ export async function readBackupStorage(input: BackupStorageInput): Promise<Back
       .map((b) => (clock === null ? b : { ...b, clock }))
       .map((b) => ({
         ...b,
-        damaged: parseDamageMark(b.notes) ?? input.damaged[archiveOf(b.volid)]?.why ?? null,
+        damaged:
+          parseDamageMark(b.notes) ??
+          (input.damaged[b.volid] ?? input.damaged[archiveOf(b.volid)])?.why ??
+          null,
       }));
     return {
       backups: await readArchivedConfigs(input, node, await markRunning(input, relevant)),
@@ -96,6 +101,32 @@ export async function readBackupStorage(input: BackupStorageInput): Promise<Back
     const problem = [messageOf(error), ...others].join('; ');
     return { backups: [], node: null, problem };
   }
+}
+
+/**
+ * The nodes on which the storage does not hang; on the others it becomes inactive. A listing may take a minute on a
+ * storage that works, but its status comes at once. Throws PveError if it hangs on all.
+ */
+async function withoutHungNodes(
+  { api, view, storage, signal }: BackupStorageInput,
+  nodes: readonly string[],
+): Promise<string[]> {
+  const results = await Promise.all(
+    nodes.slice(0, MAX_NODES_TRIED).map(async (node) => {
+      try {
+        await api.storageStatus(node, storage, { signal, timeoutMs: STATUS_TIMEOUT_MS });
+      } catch (error) {
+        rethrowUnlessRequestFailed(error, signal);
+        if (isNoResponse(error)) return { node, error };
+      }
+      return { node, error: null };
+    }),
+  );
+  const hung = results.flatMap(({ node, error }) => (error === null ? [] : [{ node, error }]));
+  for (const here of view.storages)
+    if (here.storage === storage && hung.some(({ node }) => node === here.node)) here.active = false;
+  if (hung[0] !== undefined && hung.length === results.length) throw hung[0].error;
+  return results.flatMap(({ node, error }) => (error === null ? [node] : []));
 }
 
 /** How far (ms) the clocks of some responding nodes are ahead of this host's. */
@@ -234,31 +265,15 @@ async function readArchivedConfigs(
   node: string,
   listed: readonly BackupView[],
 ): Promise<BackupView[]> {
-  const newestFirst = listed.toSorted((a, b) => b.at - a.at);
   const keys = new EncryptionKeys(input);
   const limit = pLimit(CONCURRENCY);
-  const read = [...input.wanted].map(async ([vmid, macs]): Promise<BackupView[]> => {
-    const all = newestFirst.filter((b) => b.vmid === vmid);
-    const maxArchives = input.all === true ? all.length : ARCHIVES_MAX;
-    const done: BackupView[] = [];
-    // Several clusters may share a datastore, so the newest backups of a vmid may all belong to another cluster.
-    while (done.length < Math.min(all.length, maxArchives)) {
-      const batch = all.slice(done.length, Math.min(done.length + ARCHIVE_BATCH_SIZE, maxArchives));
-      done.push(
-        ...(await Promise.all(batch.map((b) => limit(() => withArchivedConfig(input, node, b, keys))))),
-      );
-      if (input.all !== true && (macs.length === 0 || done.some((b) => matchesGuest(b, macs)))) break;
-    }
-    const rest = all
-      .slice(done.length)
-      .map((b) => ({ ...b, problem: 'not inspected, because there are too many newer backups' }));
-    return [...done, ...rest];
-  });
-  return (await Promise.all(read)).flat();
-}
-
-function matchesGuest({ archived, verification }: BackupView, macs: readonly string[]): boolean {
-  return archived !== null && verification !== 'failed' && macMismatch(archived.macs, macs) === null;
+  const backups = new Map(listed.toSorted((a, b) => b.at - a.at).map((backup) => [backup.volid, backup]));
+  for (;;) {
+    const batch = new Set(input.toInspect([...backups.values()]).filter(isUninspected));
+    if (batch.size === 0) return [...backups.values()];
+    for (const read of await limit.map(batch, (backup) => withArchivedConfig(input, node, backup, keys)))
+      backups.set(read.volid, read);
+  }
 }
 
 async function withArchivedConfig(
@@ -267,7 +282,6 @@ async function withArchivedConfig(
   entry: BackupView,
   keys: EncryptionKeys,
 ): Promise<BackupView> {
-  if (entry.unfinished !== null) return entry;
   try {
     return { ...entry, archived: await api.archivedConfig(node, entry.volid, { signal }) };
   } catch (error) {

@@ -2,7 +2,6 @@
 import { chooseBackup } from '../decide/backups/choose.ts';
 import { backupListProblem } from '../decide/backups/fresh-backup.ts';
 import { knownMacs } from '../decide/backups/identity.ts';
-import { guestForCluster } from '../decide/copies/clusters-and-vmids.ts';
 import { copiesOf } from '../decide/copies/find-copies.ts';
 import type { Copy } from '../model/decision.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
@@ -11,6 +10,10 @@ import type { BackupView } from '../model/cluster/storage.ts';
 import { vmidOfVolid } from '../model/cluster/volid.ts';
 import { readBackupStorage } from './backups.ts';
 import type { ObserveInput } from './input.ts';
+import { addStorageHosts } from './storage-hosts.ts';
+import { nextToInspect, RECENT_BACKUPS } from '../decide/backups/to-inspect.ts';
+import { backupStoragesIn, hasSeveralStorages } from '../model/inventory/backup-storages.ts';
+import { groupBy } from '../util/lists.ts';
 
 /**
  * Reads the backups of the `due` guests with one listing per storage, regardless of the number of guests. If a copy has
@@ -28,6 +31,7 @@ export async function readDueBackups(
     const macs = current === null ? [] : knownMacs(guest, current, observation, state.containers[guest.name]);
     return { guest, current, macs };
   });
+  await addStorageHosts(input, observation, subjects);
   const named = input.requestedBackup === undefined ? null : vmidOfVolid(input.requestedBackup);
   const own = await listBackups(input, observation, subjects, ({ vmid }) => [
     vmid,
@@ -59,40 +63,55 @@ interface BackupSubject {
  * copy.
  */
 async function listBackups(
-  { state, apis, signal }: ObserveInput,
+  input: ObserveInput,
   observation: Observation,
   subjects: readonly BackupSubject[],
   vmidsOf: (current: Copy) => readonly number[],
 ): Promise<BackupView[]> {
-  const stores = new Map<string, { cluster: string; storage: string; wanted: Map<number, string[]> }>();
-  for (const { guest, current, macs } of subjects)
-    // The target's cluster must have access to the same backup, and is the only one to query when the source's cluster
-    // does not respond.
-    for (const cluster of new Set([
-      current?.cluster ?? guest.cluster,
-      ...guest.nodes.map((t) => t.cluster),
-    ])) {
-      const { storage } = guestForCluster(guest, cluster).backup;
-      const store = stores.get(`${cluster}/${storage}`) ?? {
-        cluster,
-        storage,
-        wanted: new Map<number, string[]>(),
-      };
-      for (const vmid of current === null ? [] : vmidsOf(current))
-        store.wanted.set(vmid, [...new Set([...(store.wanted.get(vmid) ?? []), ...macs])]);
-      stores.set(`${cluster}/${storage}`, store);
-    }
+  const { state, apis, signal } = input;
+  // The target's cluster must have access to the same backup, and is the only one to query when the source's cluster
+  // does not respond.
+  const uses = subjects.flatMap((subject) => {
+    const { guest, current } = subject;
+    const clusters = new Set([current?.cluster ?? guest.cluster, ...guest.nodes.map((t) => t.cluster)]);
+    const vmids = current === null ? [] : vmidsOf(current);
+    return [...clusters].flatMap((cluster) =>
+      backupStoragesIn(guest, cluster).map((storage) => ({ ...subject, cluster, storage, vmids })),
+    );
+  });
   const lists = await Promise.all(
-    [...stores.values()].map(async ({ cluster, storage, wanted }) => {
+    [...groupBy(uses, ({ cluster, storage }) => `${cluster}/${storage}`).values()].map(async (users) => {
+      const { cluster = '', storage = '' } = users[0] ?? {};
       const view = observation.clusters[cluster];
       const api = apis.get(cluster);
       if (view === undefined || api === undefined || view.via === null) return [];
+      const unlisted = (observation.unlisted ?? []).some(
+        (u) => u.cluster === cluster && u.storage === storage,
+      );
+      if (unlisted) return [];
+      const hasAlternatives = users.every(({ guest }) => hasSeveralStorages(guest));
+      // Each node has its own content there, which no other node could restore.
+      if (hasAlternatives && view.storages.filter((s) => s.storage === storage && !s.shared).length > 1) {
+        (observation.unlisted ??= []).push({ cluster, storage, why: `${storage} is local to each node` });
+        return [];
+      }
       const { backups, problem } = await readBackupStorage({
         api,
         view,
         storage,
-        wanted,
+        wanted: new Set(users.flatMap(({ vmids }) => vmids)),
+        toInspect: (listed) => {
+          const byVmid = groupBy(listed, ({ vmid }) => vmid);
+          return users.flatMap((user) =>
+            toInspectFor(
+              input,
+              user,
+              [...new Set(user.vmids)].flatMap((vmid) => byVmid.get(vmid) ?? []),
+            ),
+          );
+        },
         damaged: state.damagedBackups,
+        hasAlternatives,
         signal,
       });
       if (problem !== null) {
@@ -103,4 +122,23 @@ async function listBackups(
     }),
   );
   return lists.flat();
+}
+
+function toInspectFor(
+  { state, runtime, requestedBackup, backups }: ObserveInput,
+  { guest, current, macs }: BackupSubject,
+  listed: readonly BackupView[],
+): BackupView[] {
+  if (current === null) return [];
+  const record = state.containers[guest.name];
+  return nextToInspect(listed, {
+    guest,
+    current,
+    macs,
+    now: runtime.clock.now(),
+    outageSince: record?.downSince ?? record?.firstFailureAt ?? undefined,
+    requested: requestedBackup,
+    unreadable: state.unreadableBackups,
+    atLeast: backups === 'recent' ? RECENT_BACKUPS : 1,
+  });
 }

@@ -22,8 +22,10 @@ function job(patch: Partial<BackupJob> = {}): BackupJob {
 
 const ALL = { byVmid: false, vmids: [], guests: [101, 1_000_101] };
 const said = (...jobs: BackupJob[]) =>
-  findUncoveredCopies([{ guest: containerOf(), copy: { vmid: 1_000_101, node: 'pve2' } }], jobs).get('dns') ??
-  null;
+  findUncoveredCopies(
+    [{ guest: containerOf(), copy: { cluster: 'home', vmid: 1_000_101, node: 'pve2' } }],
+    jobs,
+  ).get('dns') ?? null;
 
 test('a job for all guests, or one that names the copy, covers the copy', () => {
   assert.equal(said(job(ALL)), null);
@@ -47,8 +49,8 @@ test('the command keeps all guests that the job already names, including VMs', (
 test('copies that the same job lacks get one command, since each command replaces the whole list', () => {
   const db = containerOf({ name: 'db', vmid: 300 });
   const copies = [
-    { guest: containerOf(), copy: { vmid: 1_000_101, node: 'pve2' } },
-    { guest: db, copy: { vmid: 1_000_300, node: 'pve2' } },
+    { guest: containerOf(), copy: { cluster: 'home', vmid: 1_000_101, node: 'pve2' } },
+    { guest: db, copy: { cluster: 'home', vmid: 1_000_300, node: 'pve2' } },
   ];
   const commands = [...findUncoveredCopies(copies, [job()]).values()].map(({ command }) => command);
   assert.deepEqual(

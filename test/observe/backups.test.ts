@@ -6,8 +6,19 @@ import type { BackupView, StorageDefinition } from '../../lib/model/cluster/stor
 import { PveError } from '../../lib/util/errors.ts';
 import { readBackupStorage, type BackupStorageInput } from '../../lib/observe/backups.ts';
 import type { TaskListEntry } from '../../lib/pve/api.ts';
-import { archivedOf, backupOf, detailOf, guestOf, MAC, MINUTE, NOW } from '../decide/parts.ts';
+import {
+  archivedOf,
+  backupOf,
+  detailOf,
+  guestOf,
+  MAC,
+  MINUTE,
+  NOW,
+  containerOf,
+  copyOf,
+} from '../decide/parts.ts';
 import { world } from '../decide/world.ts';
+import { nextToInspect } from '../../lib/decide/backups/to-inspect.ts';
 
 const PBS: StorageDefinition = {
   storage: 'nas',
@@ -54,6 +65,7 @@ class Store {
         return archived;
       },
       runningTasks: async () => this.tasks,
+      storageStatus: async () => null,
       inspect: {
         storages: async () => [PBS],
         nodeTime: async (node) => NOW + (this.ahead.get(node) ?? 0),
@@ -63,7 +75,9 @@ class Store {
       api,
       view: this.view,
       storage: 'nas',
-      wanted: new Map([[101, [MAC]]]),
+      wanted: new Set([101]),
+      toInspect: (listed) =>
+        nextToInspect(listed, { guest: containerOf(), current: copyOf(), macs: [MAC], now: NOW }),
       damaged: {},
       ...patch,
     });
@@ -140,19 +154,25 @@ test('another cluster’s backups on the same datastore do not hide the guest’
   const own = store.listed[34]?.volid;
   store.inside = (volid) => (volid === own ? [MAC] : ['AA']);
   const read = (await store.read()).backups.filter((b) => b.archived !== null);
-  assert.equal(read.length, 40);
+  assert.equal(read.length, 50);
   assert.ok(read.some((b) => b.volid === own));
   store.inside = () => ['AA'];
   assert.equal((await store.read()).backups.filter((b) => b.archived !== null).length, 50);
-  assert.equal((await store.read({ all: true })).backups.filter((b) => b.archived !== null).length, 60);
+  assert.equal(
+    (await store.read({ toInspect: (all) => all })).backups.filter((b) => b.archived !== null).length,
+    60,
+  );
 });
 
-test('inspects only ten backups if one of them belongs to the guest', async () => {
+test('inspects one backup of 288 if the newest is usable', async () => {
   const store = new Store();
-  store.listed = Array.from({ length: 12 }, (_, index) => snapshot(60 + index * 60));
+  store.listed = Array.from({ length: 288 }, (_, index) => snapshot(1 + index * 5));
   const { backups } = await store.read();
-  assert.equal(backups.filter((b) => b.archived !== null).length, 10);
-  assert.equal(backups.at(-1)?.problem, 'not inspected, because there are too many newer backups');
+  assert.equal(backups.length, 288);
+  assert.deepEqual(
+    backups.filter((b) => b.archived !== null),
+    [backups[0]],
+  );
 });
 
 test('a snapshot of a running vzdump of the guest is unfinished', async () => {

@@ -1,10 +1,17 @@
 /** Checks that a running guest's backup would be accepted, before the guest is stopped to be backed up and moved. */
 import type { FailoverAction } from '../../model/decision.ts';
-import { rethrowUnlessStepFailed } from '../../util/errors.ts';
+import {
+  rethrowUnlessStepFailed,
+  BlockedError,
+  messageOf,
+  rethrowUnlessRequestFailed,
+} from '../../util/errors.ts';
 import { withLastBackupAdvice } from './last-backup-advice.ts';
-import { runStep, type OperationContext } from '../operation/steps.ts';
+import { runStep, type OperationContext, quorateApi } from '../operation/steps.ts';
 import { pbsAcceptsBackups } from './pbs-write-check.ts';
 import { createBackup } from './vzdump.ts';
+import { storageOfMove } from './destination.ts';
+import { hasSeveralStorages } from '../../model/inventory/backup-storages.ts';
 
 /**
  * Returns once the backup server is known to accept backups of the source. If the write check is inconclusive, backs up
@@ -16,7 +23,10 @@ export async function ensureBackupPossible(
   action: FailoverAction,
 ): Promise<boolean> {
   const { from, volid } = action;
-  if (volid !== null || (await pbsAcceptsBackups(context, from))) return false;
+  const storage = storageOfMove(context.guest, context.op, from);
+  if (volid !== null || storage === null) return false;
+  await assertStillActive(context, action, storage);
+  if (await pbsAcceptsBackups(context, from, storage)) return false;
   try {
     await runStep(context, {
       name: 'backup while it runs',
@@ -29,5 +39,21 @@ export async function ensureBackupPossible(
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
     throw await withLastBackupAdvice(context, action, error, 'backup');
+  }
+}
+
+/** With several storages, the preflight also passes if the one that the plan chose has failed since. */
+async function assertStillActive(
+  context: OperationContext,
+  { from }: FailoverAction,
+  storage: string,
+): Promise<void> {
+  if (!hasSeveralStorages(context.guest)) return;
+  const api = await quorateApi(context, from.cluster);
+  try {
+    await api.backups(from.node, storage, { vmid: from.vmid, signal: context.signal });
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, context.signal);
+    throw new BlockedError(`the plan is out of date: ${messageOf(error)}`, { cause: error });
   }
 }

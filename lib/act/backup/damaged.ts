@@ -3,7 +3,12 @@
  * archive, it is marked as damaged and the next usable backup is used. If only one node is left, the next backup is
  * used too, but nothing is marked.
  */
-import { acceptLossCommand, chooseBackup, type BackupRules } from '../../decide/backups/choose.ts';
+import {
+  acceptLossCommand,
+  chooseBackup,
+  type BackupRules,
+  byPreference,
+} from '../../decide/backups/choose.ts';
 import { withDamageMark } from '../../decide/backups/damaged.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import { BlockedError, FailedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
@@ -16,6 +21,7 @@ import { removeBackupProtection, protectBackup } from './protect.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { CancelledError } from '../operation/outcome.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
+import { hasSeveralStorages, isSameBackup } from '../../model/inventory/backup-storages.ts';
 
 /** How often a node tries the archive if there is no other node. */
 const TRIES_PER_NODE = 2;
@@ -103,10 +109,12 @@ function newestMarks<Mark extends { readonly at: number }>(
 
 /** Marks a backup as damaged, in the state and, if possible, in the backup's own notes. */
 export async function markDamaged(context: OperationContext, volid: string, why: string): Promise<void> {
-  const { state, runtime, reporter, op, signal } = context;
+  const { guest, state, runtime, reporter, op, signal } = context;
   const now = runtime.clock.now();
+  // Another of the guest's storages may have an intact archive of the same name.
+  const key = hasSeveralStorages(guest) ? volid : archiveOf(volid);
   await state.update((s) => {
-    s.damagedBackups = newestMarks({ ...s.damagedBackups, [archiveOf(volid)]: { at: now, why } });
+    s.damagedBackups = newestMarks({ ...s.damagedBackups, [key]: { at: now, why } });
   });
   const target = op.data.target ?? op.action?.target;
   if (target === undefined) return;
@@ -142,22 +150,27 @@ async function switchToNextBackup(
     throw new BlockedError(`${op.container}: ${is}`, {
       hint: `check the backup storage, then run \`proxwarden failover ${op.container} --planned\`, which creates a new backup`,
     });
-  const observation = await observeGuestFresh(context, guest);
+  const observation = await observeGuestFresh(context, guest, {
+    backups: 'recent',
+    requestedBackup: readFailure,
+  });
   const record = state.read().containers[op.container];
   const now = runtime.clock.now();
   const macs = knownMacs(guest, action.from, observation, record);
   const rules: BackupRules = { guest, current: action.from, macs, now };
   const { backups } = observation;
   const isDamagedBackup = (b: BackupView | null): boolean =>
-    b !== null && archiveOf(b.volid) === archiveOf(readFailure);
+    b !== null && isSameBackup(guest, b.volid, readFailure);
   const withoutMark = backups.map((b): BackupView => (isDamagedBackup(b) ? { ...b, damaged: null } : b));
   // Fall back only if the unreadable backup was chosen automatically, not named by an operator.
-  const replaced = action.volid !== null && archiveOf(action.volid) !== archiveOf(readFailure);
+  const replaced = action.volid !== null && !isSameBackup(guest, action.volid, readFailure);
   const ours = replaced || isDamagedBackup(chooseBackup(withoutMark, rules).chosen);
   // Newer backups were skipped or are unusable.
-  const at = backups.find(isDamagedBackup)?.at ?? op.data.backupAt ?? now;
+  const failed = backups.find(isDamagedBackup);
   const { chosen, tooOld } = chooseBackup(
-    backups.filter((b) => b.at < at),
+    backups.filter((b) =>
+      failed === undefined ? b.at < (op.data.backupAt ?? now) : byPreference(guest)(failed, b) < 0,
+    ),
     rules,
   );
   if (!ours) throw new CancelledError(`${is}; this backup was requested explicitly, so no other is tried`);

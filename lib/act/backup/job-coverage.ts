@@ -1,5 +1,5 @@
 /** Checks, when due, whether backup and replication jobs cover guests that were moved to another vmid. Read-only. */
-import { findUncoveredCopies } from '../../decide/backups/job-coverage.ts';
+import { findUncoveredCopies, unreadBackupsText } from '../../decide/backups/job-coverage.ts';
 import { missingReplication } from '../../decide/backups/replicas.ts';
 import { guestForTarget } from '../../decide/copies/clusters-and-vmids.ts';
 import type { Copy } from '../../model/decision.ts';
@@ -83,9 +83,11 @@ async function checkCluster(
     for (const { guest, copy } of moved.filter(({ isDue }) => isDue)) {
       const gap = gaps.get(guest.name);
       const at = runtime.clock.now();
-      const problems = [gap && `${gap.what}: \`${gap.command}\``, unreplicated.get(guest.name)].filter(
-        (problem) => typeof problem === 'string',
-      );
+      const problems = [
+        gap && `${gap.what}: \`${gap.command}\``,
+        unreadBackupsText({ guest, copy }, jobs),
+        unreplicated.get(guest.name),
+      ].filter((problem) => typeof problem === 'string');
       found.set(guest.name, {
         vmid: copy.vmid,
         at,

@@ -1,10 +1,9 @@
-/** Lists the backups of all of a guest's copies on its backup storage, with their archived configs. Read-only. */
+/** Lists the backups of all of a guest's copies on its backup storages, with their archived configs. Read-only. */
 import { viewForBackups } from '../../observe/backup-view.ts';
 import { lineagesAt } from '../../model/cluster/guest-lookup.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { Lineage } from '../../model/copies/lineage.ts';
-import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { standbyVmids } from '../../model/copies/standby.ts';
 import { poolSize, vmidOfEpoch } from '../../model/inventory/vmid-pool.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
@@ -14,6 +13,11 @@ import { readBackupStorage } from '../../observe/backups.ts';
 import type { ActContext } from '../operation/context.ts';
 import { findCurrentCopy } from '../operation/current-copy.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
+import { byPreference } from '../../decide/backups/choose.ts';
+import { nextToInspect, RECENT_BACKUPS } from '../../decide/backups/to-inspect.ts';
+import { backupStoragesIn, hasSeveralStorages } from '../../model/inventory/backup-storages.ts';
+import { storageOf } from '../../model/cluster/volid.ts';
+import { addStorageHosts } from '../../observe/storage-hosts.ts';
 
 export interface GuestBackups {
   readonly current: Copy;
@@ -24,23 +28,36 @@ export interface GuestBackups {
   readonly backups: readonly BackupView[];
   /** The lineage line of the current copy; null: it has none. */
   readonly line: Lineage | null;
-  /** The node through which they were listed. */
-  readonly node: string;
+  /** By storage: the node through which it was listed. */
+  readonly nodes: ReadonlyMap<string, string>;
+}
+
+/** The node through which one of the backups was listed. */
+export function listingNode({ nodes }: GuestBackups, volid: string): string {
+  const node = nodes.get(storageOf(volid));
+  if (node === undefined) throw new Error(`bug: the storage of ${volid} was not listed`);
+  return node;
 }
 
 /**
  * Throws InconclusiveError without a quorate view, and FailedError if the guest is not in the cluster or no responding
- * node can list its backup storage. `despiteOutage`: without a quorate view, any node that responds is asked for the
- * backups of the last known copy. Nothing may be changed on that basis.
+ * node can list any of its backup storages. `despiteOutage`: without a quorate view, any node that responds is asked for
+ * the backups of the last known copy. Nothing may be changed on that basis. Without `all`, reads only the configs of
+ * recent and protected backups, of the `requested` one, and of the one that a failover would use.
  */
 export async function listGuestBackups(
   context: ActContext,
   guest: ProtectedGuest,
-  { despiteOutage = false } = {},
+  {
+    despiteOutage = false,
+    all = true,
+    requested,
+  }: { despiteOutage?: boolean; all?: boolean; requested?: string } = {},
 ): Promise<GuestBackups> {
   const { name, vmid } = guest;
   const observation = await observeGuestFresh(context, guest, { backups: false });
-  const record = context.state.read().containers[name];
+  const state = context.state.read();
+  const record = state.containers[name];
   const known = record?.current ?? null;
   const isCutOff = despiteOutage && known !== null && observation.clusters[known.cluster]?.via == null;
   const detour = isCutOff ? await viewForBackups(context, observation, guest, known.cluster) : null;
@@ -60,24 +77,47 @@ export async function listGuestBackups(
     vmidOfEpoch(guest, index + 1),
   );
   const vmids = new Set([vmid, current.vmid, ...guest.failover.vmids, ...pool, ...remoteVmids]);
-  const {
-    backups: found,
-    node,
-    problem,
-  } = await readBackupStorage({
-    api,
-    view,
-    storage: guestForCluster(guest, cluster).backup.storage,
-    wanted: new Map([...vmids, ...standbyVmids(vmid)].map((id) => [id, macs])),
-    damaged: context.state.read().damagedBackups,
-    all: true,
-    signal: context.signal,
-  });
-  if (node === null) throw new FailedError(`${name}: ${problem ?? 'cannot list its backups'}`);
+  const search = {
+    guest,
+    current,
+    macs,
+    requested,
+    now: context.runtime.clock.now(),
+    atLeast: RECENT_BACKUPS,
+  };
+  const hasAlternatives = hasSeveralStorages(guest);
+  await addStorageHosts({ ...context, state }, observation, [{ guest, current }]);
+  const lists = await Promise.all(
+    backupStoragesIn(guest, cluster).map(async (storage) => {
+      const isLocal = view.storages.some(
+        (s) => s.storage === storage && s.node === current.node && !s.shared,
+      );
+      const result = await readBackupStorage({
+        api,
+        view,
+        storage,
+        wanted: new Set([...vmids, ...standbyVmids(vmid)]),
+        toInspect: (listed) =>
+          all ? listed : [...listed.filter((backup) => backup.protected), ...nextToInspect(listed, search)],
+        damaged: state.damagedBackups,
+        hasAlternatives,
+        through: hasAlternatives && isLocal ? current.node : undefined,
+        signal: context.signal,
+      });
+      return { ...result, storage };
+    }),
+  );
+  const nodes = new Map(lists.flatMap(({ storage, node }) => (node === null ? [] : [[storage, node]])));
+  if (nodes.size === 0) throw new FailedError(`${name}: ${lists.map(({ problem }) => problem).join('; ')}`);
+  for (const { storage, problem } of lists.filter(({ node }) => node === null)) {
+    const text = `${storage} is unreachable and may contain newer backups (${problem ?? ''})`;
+    context.reporter.report({ kind: 'note', level: 'warn', container: name, text });
+  }
+  const found = lists.flatMap(({ backups }) => backups);
   // A backup job may also have backed up an idle standby, which is not a backup of the guest.
   const backups = found.filter(
     (listed) => vmids.has(listed.vmid) || listed.archived?.lineage?.container === name,
   );
   const line = lineagesAt(view, current.vmid).find((l) => l.node === current.node)?.line ?? null;
-  return { current, problems, macs, line, backups: backups.toSorted((a, b) => b.at - a.at), node };
+  return { current, problems, macs, line, backups: backups.toSorted(byPreference(guest)), nodes };
 }

@@ -3,7 +3,6 @@ import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
 import type { Copy } from '../../model/decision.ts';
-import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { FailedError, messageOf, isResumable } from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { formatDuration, formatSize } from '../../util/units.ts';
@@ -18,6 +17,8 @@ import { quorateApi, runStep, type Step } from '../operation/steps.ts';
 import { createBackup, resolveBackupMode } from './vzdump.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { refuseOutdated } from '../operation/current-copy.ts';
+import { findDestinations } from './destination.ts';
+import { backupStoragesText } from '../../model/inventory/backup-storages.ts';
 
 /** Finds the guest's current copy. Throws FailedError if it cannot be backed up where it is. */
 async function locateCurrentCopy(context: ActContext, guest: ProtectedGuest): Promise<Copy> {
@@ -41,9 +42,9 @@ async function locateCurrentCopy(context: ActContext, guest: ProtectedGuest): Pr
 export async function describeBackup(context: ActContext, guest: ProtectedGuest): Promise<string> {
   const at = await locateCurrentCopy(context, guest);
   const api = await quorateApi(context, at.cluster);
-  const own = guestForCluster(guest, at.cluster);
-  const { message } = await resolveBackupMode(api, own, at, context.signal);
-  return `would back up ${guest.name} (${guestLabel(at)} on ${at.node}) to ${own.backup.storage}${message === null ? '' : `; ${message}`}`;
+  const [{ storage }] = await findDestinations(context, guest, at);
+  const { message } = await resolveBackupMode(api, guest, { ...at, storage }, context.signal);
+  return `would back up ${guest.name} (${guestLabel(at)} on ${at.node}) to ${storage}${message === null ? '' : `; ${message}`}`;
 }
 
 /**
@@ -58,7 +59,7 @@ export async function backUpNow(context: ActContext, guest: ProtectedGuest): Pro
     guest,
     { kind: 'backup', reason: 'manual backup', action: null, data: { inPlace: at } },
     {
-      what: `back up ${guestLabel(at)} on ${at.node} to ${guestForCluster(guest, at.cluster).backup.storage}`,
+      what: `back up ${guestLabel(at)} on ${at.node} to ${backupStoragesText(guest, at.cluster)}`,
       steps: ['backup'],
     },
   );
@@ -76,6 +77,8 @@ export async function backUpNow(context: ActContext, guest: ProtectedGuest): Pro
         purpose: 'by hand',
       });
       volid = made.volid;
+      if (made.risk !== null)
+        c.reporter.report({ kind: 'note', level: 'warn', container: guest.name, text: made.risk });
       return `${made.volid}, ${formatSize(made.size)} in ${formatDuration(runtime.clock.now() - begun)}`;
     },
   };

@@ -3,7 +3,6 @@
  * storage appears active: in maintenance mode, for a read-only user, or for a group with another owner.
  */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import type { Copy } from '../../model/decision.ts';
 import { BlockedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
@@ -16,9 +15,9 @@ import { quorateApi, type OperationContext } from '../operation/steps.ts';
 export async function pbsAcceptsBackups(
   context: OperationContext,
   { cluster, node, vmid, type }: Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>,
+  storage: string,
 ): Promise<boolean> {
-  const { guest, op, operations, signal } = context;
-  const { storage } = guestForCluster(guest, cluster).backup;
+  const { op, operations, signal } = context;
   const api = await quorateApi(context, cluster);
   if (!(await isPbsStorage(context, cluster, storage))) return true;
   try {

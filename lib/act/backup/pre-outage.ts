@@ -5,7 +5,6 @@
 import { assess } from '../../decide/decide.ts';
 import { lastBackupBefore } from '../../decide/backups/pre-outage.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
-import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { messageOf, PveError, rethrowUnlessExpected, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { Verdict } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -118,7 +117,7 @@ async function setProtection(
   { cluster, volid }: PreOutageBackup,
   on: boolean,
 ): Promise<string | null | undefined> {
-  const { storage } = guestForCluster(context.guest, cluster).backup;
+  const storage = storageOf(volid);
   const view = context.observation.clusters[cluster];
   const node = view === undefined ? undefined : nodesWithStorage(view, storage).nodes[0];
   if (node === undefined) return undefined;
@@ -137,16 +136,16 @@ async function setProtection(
  * Returns true if the retention settings cannot be read.
  */
 async function wouldBePruned(
-  { apis, guest, observation, signal }: GuestContext,
+  { apis, observation, signal }: GuestContext,
   { cluster, volid }: PreOutageBackup,
 ): Promise<boolean> {
-  const { storage } = guestForCluster(guest, cluster).backup;
+  const storage = storageOf(volid);
   try {
     const definitions = (await apis.get(cluster)?.inspect.storages({ signal })) ?? [];
     const { 'keep-all': all, ...keep } = definitions.find((d) => d.storage === storage)?.retention ?? {};
     const limit = Object.values(keep).reduce((sum, count) => sum + count, 0);
     const there = observation.backups.filter(
-      (b) => b.cluster === cluster && b.vmid === vmidOfVolid(volid) && !b.protected,
+      (b) => b.cluster === cluster && b.storage === storage && b.vmid === vmidOfVolid(volid) && !b.protected,
     );
     return all !== 1 && limit > 0 && there.length >= limit;
   } catch (error) {

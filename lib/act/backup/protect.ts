@@ -1,7 +1,7 @@
 /** Protects the backup that a copy was restored from against pruning, until the copy has its own backup. */
 import type { FailoverAction } from '../../model/decision.ts';
-import { guestForCluster, volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
-import { archiveOf } from '../../model/cluster/volid.ts';
+import { volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
+import { archiveOf, storageOf } from '../../model/cluster/volid.ts';
 import { FailedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { listBackupsViaNodes } from '../../observe/backups.ts';
 import type { Operation } from '../../model/operation.ts';
@@ -9,6 +9,7 @@ import type { PveApi } from '../../pve/api.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { setProtection } from '../operation/read-back.ts';
 import { isWarning, warning, type StepNote } from '../../model/step-note.ts';
+import { isSameBackup } from '../../model/inventory/backup-storages.ts';
 
 /** Protects the chosen backup against pruning while it is in use, and remembers whether we set the protection. */
 export async function protectBackup(context: OperationContext, action: FailoverAction): Promise<StepNote> {
@@ -17,9 +18,9 @@ export async function protectBackup(context: OperationContext, action: FailoverA
   if (chosen === null) throw new FailedError(`${op.container}: no backup is selected`);
   const { cluster } = action.target;
   const api = await quorateApi(context, cluster);
-  const { storage } = guestForCluster(guest, cluster).backup;
   // Another cluster may use a different storage, so look for the backup there before the source is retired.
   const volid = volidInCluster(guest, cluster, chosen);
+  const storage = storageOf(volid);
   // Any node can protect the backup. If the target has just lost the storage, its restore fails, and the next target is
   // tried.
   const nodes = [action.target, ...action.alternatives]
@@ -39,7 +40,7 @@ export async function protectBackup(context: OperationContext, action: FailoverA
   op.data.backupSize = entry.size;
   // Also take over a protection left by an operation that ended in an error, so that it gets removed.
   const left = stillProtectedBackups(operations.list().operations);
-  const earlier = left.some((leftVolid) => archiveOf(leftVolid) === archiveOf(volid));
+  const earlier = left.some((leftVolid) => isSameBackup(guest, leftVolid, volid));
   if (entry.protected && earlier) op.data.weProtected = true;
   if (entry.protected && !op.data.weProtected)
     return { note: `${volid} is already protected`, result: 'skipped' };
@@ -78,14 +79,17 @@ export async function removeBackupProtection(context: OperationContext): Promise
   const target = op.data.target ?? op.action?.target ?? null;
   if (!op.data.weProtected || op.data.volid === null || target === null)
     return { note: 'no backup protection to remove', result: 'skipped' };
-  const unprotectedCopy = op.steps.some((s) => s.name === 'backup copy' && isWarning(s));
+  // The size is recorded once the backup is listed. A warning may then only be about its storage.
+  const unprotectedCopy = op.steps.some(
+    (s) => s.name === 'backup copy' && isWarning(s) && s.task?.bytes === undefined,
+  );
   if (unprotectedCopy) return warning(`${op.data.volid} stays protected until the copy has been backed up`);
   // After a rolled-back move the target may be offline, but the source's node can reach the backup that it created.
   const { cluster, node } =
     op.data.undoing !== null && op.action?.sourceAlive === true ? op.action.from : target;
   const api = await quorateApi(context, cluster);
-  const { storage } = guestForCluster(guest, cluster).backup;
   const volid = volidInCluster(guest, cluster, op.data.volid);
+  const storage = storageOf(volid);
   try {
     await setProtection(context, api, { node, storage, volid }, false);
   } catch (error) {

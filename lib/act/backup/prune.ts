@@ -1,13 +1,12 @@
 /** Removes backups, each with its own step in the journal. decide/backups/prune.ts decides which ones. */
 import { prunePlan, type PruneEntry } from '../../decide/backups/prune.ts';
-import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
-import { archiveOf, isPbsSnapshot } from '../../model/cluster/volid.ts';
+import { archiveOf, isPbsSnapshot, storageOf } from '../../model/cluster/volid.ts';
 import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { ProtectedGuest, RetentionPolicy } from '../../model/inventory/inventory.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { waitForTask } from '../../pve/task.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
-import type { GuestBackups } from './list.ts';
+import { listingNode, type GuestBackups } from './list.ts';
 import type { ActContext } from '../operation/context.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { removeEach, type RemovalResult } from '../operation/batch-removal.ts';
@@ -49,15 +48,15 @@ export async function pruneNow(
   const result = await removeEach(context, guest, {
     kind: 'prune',
     reason: 'requested manually',
-    what: `remove ${volids.length} of ${entries.length} backups from ${guest.backup.storage}`,
+    what: `remove ${volids.length} of ${entries.length} backups from ${[...new Set(volids.map(storageOf))].join(' and ')}`,
     verb: 'remove',
     each: volids.map((volid) => ({
       name: volid,
       run: (own, record) => removeBackup(own, record, found, volid),
     })),
   });
-  if (result.removed.some(isPbsSnapshot)) {
-    const text = `${guest.backup.storage} frees the space at its first garbage collection after 24 hours`;
+  for (const server of new Set(result.removed.filter(isPbsSnapshot).map(storageOf))) {
+    const text = `${server} frees the space at its first garbage collection after 24 hours`;
     context.reporter.report({ kind: 'note', level: 'info', container: guest.name, text });
   }
   return result;
@@ -66,10 +65,12 @@ export async function pruneNow(
 async function removeBackup(
   context: OperationContext,
   record: StepRecord,
-  { node, current }: GuestBackups,
+  found: GuestBackups,
   volid: string,
 ): Promise<string> {
   const { op, operations, runtime, signal } = context;
+  const { current } = found;
+  const node = listingNode(found, volid);
   const api = await quorateApi(context, current.cluster);
   const entry = await findListedBackup(context, api, node, volid);
   if (entry === undefined) return `${volid} was already removed`;
@@ -104,13 +105,7 @@ async function removeBackup(
   return `${volid} removed`;
 }
 
-async function findListedBackup(
-  { guest, signal }: OperationContext,
-  api: PveApi,
-  node: string,
-  volid: string,
-) {
-  const { storage } = guestForCluster(guest, api.cluster).backup;
-  const listed = await api.backups(node, storage, { signal });
+async function findListedBackup({ signal }: OperationContext, api: PveApi, node: string, volid: string) {
+  const listed = await api.backups(node, storageOf(volid), { signal });
   return listed.find((b) => b.volid === volid);
 }

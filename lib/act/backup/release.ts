@@ -4,12 +4,12 @@
  */
 import type { BackupChoice } from '../../decide/backups/choose.ts';
 import { isRecoveredAndBackedUp } from '../../decide/backups/pre-outage.ts';
-import { guestForCluster, volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
+import { volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
-import { archiveOf } from '../../model/cluster/volid.ts';
+import { archiveOf, storageOf } from '../../model/cluster/volid.ts';
 import { stillProtectedBackups, removeBackupProtection } from './protect.ts';
 import type { ActContext } from '../operation/context.ts';
 import { beginManualOperation, endManualOperation } from '../operation/manual-operation.ts';
@@ -84,9 +84,8 @@ async function unprotect(context: OperationContext): Promise<StepNote> {
   const { target, volid } = op.data;
   if (target === null || volid === null) return { note: 'no backup protection to remove', result: 'skipped' };
   const api = await quorateApi(context, target.cluster);
-  const { storage } = guestForCluster(guest, target.cluster).backup;
   const here = volidInCluster(guest, target.cluster, volid);
-  const listed = await api.backups(target.node, storage, { signal });
+  const listed = await api.backups(target.node, storageOf(here), { signal });
   if (listed.some((b) => b.volid === here && b.protected)) return removeBackupProtection(context);
   op.data.weProtected = false;
   return { note: `${here} is already unprotected or removed`, result: 'skipped' };

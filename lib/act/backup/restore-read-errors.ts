@@ -5,10 +5,10 @@ import { isTask } from '../../model/cluster/guest-kind.ts';
 import { readErrorIn } from '../../decide/backups/damaged.ts';
 import { PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
-import { archiveOf } from '../../model/cluster/volid.ts';
 import { parseUpid } from '../../pve/replies/upid.ts';
 import { drillJournals, standbyJournals } from '../operation/journals.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
+import { isSameBackup } from '../../model/inventory/backup-storages.ts';
 
 /** Within this time a node does not retry a backup that it failed to read. */
 const RECENT_MS = 3_600_000;
@@ -89,7 +89,7 @@ function readFailuresOf(
   const journals = [context.operations, drillJournals(context), standbyJournals(context)];
   const all: Operation[] = [context.op, ...journals.flatMap((each) => each.list().operations)];
   const breaks = all.flatMap(({ kind, data: { unreadable } }) =>
-    unreadable !== undefined && archiveOf(unreadable.volid) === archiveOf(volid)
+    unreadable !== undefined && isSameBackup(context.guest, unreadable.volid, volid)
       ? unreadable.upids.map((upid) => [upid, kind] as const)
       : [],
   );

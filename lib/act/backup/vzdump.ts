@@ -2,10 +2,10 @@
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { GuestKind } from '../../model/cluster/guest-kind.ts';
 import { backupMode, type BackupMode, type BackupModeChoice } from '../../decide/backups/vzdump-mode.ts';
-import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { formatBackupNotes, type BackupPurpose } from '../../decide/backups/notes.ts';
-import { FailedError, PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { FailedError, PveError, rethrowUnlessRequestFailed, messageOf } from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { BackupDestination } from '../../decide/backups/storages.ts';
 import { listBackupsViaNodes } from '../../observe/backups.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
@@ -14,6 +14,8 @@ import { pbsAcceptsBackups } from './pbs-write-check.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';
+import { findDestinations, localBackupText, recordOwedBackup, storageOfMove } from './destination.ts';
+import { isBackupBusyError } from './backup-queue.ts';
 
 export interface BackupRequest {
   readonly cluster: string;
@@ -28,18 +30,77 @@ export interface BackupRequest {
   readonly now?: boolean;
 }
 
-/** Runs vzdump and waits for it. Throws PveError if it fails, and FailedError if it leaves no archive. */
+export interface CreatedBackup {
+  readonly volid: string;
+  readonly at: number;
+  readonly size: number;
+  /** A warning if the backup would be lost with the guest's node. */
+  readonly risk: string | null;
+}
+
+/**
+ * Backs up to the best of the guest's storages, and to the next if that fails. Throws PveError if vzdump fails, and
+ * FailedError if it cannot be started or leaves no archive.
+ */
 export async function createBackup(
   context: OperationContext,
   record: StepRecord,
   what: BackupRequest,
-): Promise<{ volid: string; at: number; size: number }> {
+): Promise<CreatedBackup> {
+  const { guest, op, reporter, signal } = context;
+  const planned = storageOfMove(guest, op, what);
+  if (planned !== null) return { ...(await dumpTo(context, record, what, planned)), risk: null };
+  const isFirst = what.purpose === 'of a new copy';
+  if (isFirst) await recordOwedBackup(context, guest, what, 'none');
+  const [first, ...others] = await destinationsOf(context, record, what);
+  // A backup on the guest's own node is no substitute for one elsewhere, unless the copy has none at all.
+  const spares = others.filter(({ isLocal }) => !isLocal || isFirst);
+  for (let to = first; ;) {
+    try {
+      const made = await dumpTo(context, record, what, to.storage);
+      await recordOwedBackup(context, guest, what, to.isLocal ? 'local' : null);
+      return { ...made, risk: to.isLocal ? localBackupText(guest, what, made.volid) : null };
+    } catch (error) {
+      rethrowUnlessRequestFailed(error, signal);
+      const next = spares.shift();
+      // If the result is unknown, the task may still be running.
+      if (next === undefined || error.outcome === 'unknown' || isBackupBusyError(error)) throw error;
+      const text = `the backup to ${to.storage} failed (${messageOf(error)}); trying ${next.storage}`;
+      reporter.report({ kind: 'note', level: 'warn', container: guest.name, text });
+      record.task = null;
+      to = next;
+    }
+  }
+}
+
+/** A resumed step stays with the storage of the task in its journal. */
+async function destinationsOf(
+  context: OperationContext,
+  { task }: StepRecord,
+  what: BackupRequest,
+): Promise<[BackupDestination, ...BackupDestination[]]> {
+  const storage = task?.storage;
+  const found = findDestinations(context, context.guest, what);
+  if (storage === undefined) return found;
+  const all = await found.catch((error: unknown) => {
+    if (!(error instanceof FailedError)) throw error;
+    return [];
+  });
+  // If that storage can no longer be assessed, the backup is repeated later.
+  return [all.find((to) => to.storage === storage) ?? { storage, isLocal: true }];
+}
+
+async function dumpTo(
+  context: OperationContext,
+  record: StepRecord,
+  what: BackupRequest,
+  storage: string,
+): Promise<Omit<CreatedBackup, 'risk'>> {
   const { guest, op, signal } = context;
   const { cluster, node, vmid } = what;
-  const { storage } = guestForCluster(guest, cluster).backup;
-  const mode = what.mode ?? (await chooseAndReportMode(context, what));
+  const mode = what.mode ?? (await chooseAndReportMode(context, what, storage));
   // In this case vzdump itself stops the guest.
-  if (what.mode === undefined && mode === 'stop') await pbsAcceptsBackups(context, what);
+  if (what.mode === undefined && mode === 'stop') await pbsAcceptsBackups(context, what, storage);
   const notes = formatBackupNotes({
     container: guest.name,
     epoch: what.epoch,
@@ -96,15 +157,14 @@ function isBackupLimitError(error: PveError): boolean {
   return /max backup limit of \d+ enforced/.test(error.message);
 }
 
-async function chooseAndReportMode(context: OperationContext, what: BackupRequest): Promise<BackupMode> {
+async function chooseAndReportMode(
+  context: OperationContext,
+  what: BackupRequest,
+  storage: string,
+): Promise<BackupMode> {
   const { guest, reporter, signal } = context;
   const api = await quorateApi(context, what.cluster);
-  const { mode, message, warn } = await resolveBackupMode(
-    api,
-    guestForCluster(guest, what.cluster),
-    what,
-    signal,
-  );
+  const { mode, message, warn } = await resolveBackupMode(api, guest, { ...what, storage }, signal);
   // For a manual backup, report the effect on the service. At the end of a failover, report only a loss.
   const level = warn ? 'warn' : what.purpose === 'by hand' ? 'info' : 'debug';
   if (message !== null) reporter.report({ kind: 'note', level, container: guest.name, text: message });
@@ -115,11 +175,11 @@ async function chooseAndReportMode(context: OperationContext, what: BackupReques
 export async function resolveBackupMode(
   api: PveApi,
   guest: ProtectedGuest,
-  { node, vmid }: { readonly node: string; readonly vmid: number },
+  { node, vmid, storage: target }: { readonly node: string; readonly vmid: number; readonly storage: string },
   signal: AbortSignal | undefined,
 ): Promise<BackupModeChoice> {
   const { config, status } = await api.guestDetail(node, vmid, { signal });
-  const { mode: requested, storage: target } = guest.backup;
+  const requested = guest.backup.mode;
   // QEMU itself copies the disks of a running virtual machine, on any storage.
   if (config.vm !== undefined)
     return { mode: requested === 'auto' ? 'snapshot' : requested, message: null, warn: false };

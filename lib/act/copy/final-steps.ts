@@ -100,7 +100,7 @@ async function backUpCopy(
   const { guest } = context;
   try {
     const made = await createBackup(context, record, { ...copy, purpose: 'of a new copy' });
-    return made.volid;
+    return made.risk === null ? made.volid : warning(made.risk);
   } catch (error) {
     if (isResumable(error, context)) throw error;
     return warning(

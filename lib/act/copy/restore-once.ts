@@ -7,8 +7,8 @@ import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { isHalfRestored } from '../../decide/copies/half-restored.ts';
-import { guestForCluster, volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
-import { vmidOfVolid, archiveOf } from '../../model/cluster/volid.ts';
+import { volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
+import { vmidOfVolid, archiveOf, storageOf } from '../../model/cluster/volid.ts';
 import { BlockedError, FailedError, PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { isUnknownNode } from '../../pve/http/failure.ts';
 import type { PveApi } from '../../pve/api.ts';
@@ -63,7 +63,7 @@ export async function restoreOnce(
       node: copy.node,
       type: copy.type,
       verb: 'restore',
-      work: { storage: guestForCluster(guest, copy.cluster).backup.storage, bytes: op.data.backupSize },
+      work: { storage: storageOf(volid), bytes: op.data.backupSize },
       vmid: copy.vmid,
       ...(await buildRestoreCall(
         context,
@@ -113,7 +113,7 @@ async function recordBackupCompleteness(
   if (volid === null || ownBackup == null || whole === volid) return;
   // Another cluster may use a different storage name, so compare only the archives.
   if (archiveOf(volid) !== archiveOf(ownBackup)) return;
-  const { storage } = guestForCluster(guest, from.cluster).backup;
+  const storage = storageOf(volidInCluster(guest, from.cluster, ownBackup));
   try {
     const paths = await apis.get(from.cluster)?.inspect.excludedPaths(from.node, storage, { signal });
     if (paths === undefined) return;

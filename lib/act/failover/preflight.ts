@@ -7,7 +7,7 @@ import type { Observation } from '../../model/cluster/observation.ts';
 import type { FailoverAction, FailoverRequest } from '../../model/decision.ts';
 import { choosePlacement } from '../../decide/target/placement.ts';
 import { targetLabel, volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
-import { vmidOfVolid, archiveOf } from '../../model/cluster/volid.ts';
+import { vmidOfVolid, archiveOf, storageOf } from '../../model/cluster/volid.ts';
 import { hasBegun, isPastSafeRollback } from '../../model/phase.ts';
 import { BlockedError, FailedError } from '../../util/errors.ts';
 import { prestartChecks } from '../../observe/check-timeouts.ts';
@@ -130,6 +130,7 @@ export async function recheckTarget(
     current: action.from,
     observation,
     backup: null,
+    backupStorage: storageOf(there),
     memory: config.memory,
     memoryUsed: action.takes?.memoryUsed ?? null,
     config,

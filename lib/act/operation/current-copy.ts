@@ -1,6 +1,6 @@
 /** Finds a guest's current copy, and the backup to use, for a manual command. */
 import { copiesOf, type Copies } from '../../decide/copies/find-copies.ts';
-import { chooseBackup } from '../../decide/backups/choose.ts';
+import { chooseBackup, summarizeRejections } from '../../decide/backups/choose.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { BlockedError, FailedError, InconclusiveError, withSubject } from '../../util/errors.ts';
@@ -9,6 +9,7 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { ActContext } from './context.ts';
 import { outdatedGate } from '../../decide/copies/outdated-view.ts';
+import { backupStoragesText } from '../../model/inventory/backup-storages.ts';
 
 /** Throws InconclusiveError if the guest's cluster is unreachable, and FailedError if the guest is not in it. */
 export function findCurrentCopy(
@@ -61,7 +62,7 @@ export function usableBackup(
     readonly named: string | undefined;
   },
 ): BackupView {
-  const { name, backup } = guest;
+  const { name } = guest;
   const { chosen, rejected } = chooseBackup(observation.backups, {
     guest,
     current,
@@ -73,7 +74,11 @@ export function usableBackup(
   throw new FailedError(
     ...withSubject(
       name,
-      `no usable backup${named === undefined ? '' : ` ${named}`} on ${backup.storage}${rejected.map((r) => `; ${r.what}: ${r.why}`).join('')}`,
+      `no usable backup${named === undefined ? '' : ` ${named}`} on ${backupStoragesText(guest, guest.cluster)}${summarizeRejections(
+        rejected,
+      )
+        .map((r) => `; ${r.what}: ${r.why}`)
+        .join('')}`,
     ),
   );
 }

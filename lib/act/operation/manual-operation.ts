@@ -180,7 +180,8 @@ export async function finishInterrupted(context: OperationContext): Promise<Oper
     const log = await (await quorateApi(context, cluster)).taskLog(task.upid, { signal });
     cut.record.status = 'done';
     cut.record.note =
-      createdArchive(log, guestForCluster(guest, cluster).backup.storage) ?? `the ${name} succeeded`;
+      createdArchive(log, task.storage ?? guestForCluster(guest, cluster).backup.storage) ??
+      `the ${name} succeeded`;
     operations.save(op);
     const whole = op.kind === 'backup' || (op.kind === 'restore' && op.action === null);
     return whole

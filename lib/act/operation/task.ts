@@ -221,6 +221,7 @@ async function requestTask(
       before: unconfirmed?.before ?? before.map((t) => t.upid),
       upid: null,
       exitstatus: null,
+      ...(request.work === undefined ? {} : { storage: request.work.storage }),
       ...(request.owner === undefined ? {} : { owner: request.owner }),
     };
     record.task = task;

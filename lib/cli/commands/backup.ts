@@ -1,13 +1,12 @@
 /** `proxwarden backup`: creates, lists, prunes and protects backups. */
 import { backUpNow, describeBackup } from '../../act/backup/manual-backup.ts';
-import { listGuestBackups } from '../../act/backup/list.ts';
+import { listGuestBackups, listingNode } from '../../act/backup/list.ts';
 import { quorateApi } from '../../act/operation/steps.ts';
 import { setProtection } from '../../act/operation/read-back.ts';
 import { planPrune, pruneNow } from '../../act/backup/prune.ts';
 import type { Invocation } from '../command.ts';
 import { printOut, printOutcome } from '../terminal/print.ts';
 import { requireGuest, openSession, type Session } from '../session.ts';
-import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { chooseBackup } from '../../decide/backups/choose.ts';
 import { EXIT, FailedError, InputError, type ExitCode } from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -17,12 +16,14 @@ import {
   pruneRow,
   protectedLines,
   pruneTable,
+  recentRows,
   type BackupRow,
   type PruneRow,
 } from '../../tell/views/backup-table.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { formatSize } from '../../util/units.ts';
 import type { CommonArgs } from '../directories.ts';
+import { storageOf } from '../../model/cluster/volid.ts';
 
 const ACTIONS = ['create', 'list', 'prune', 'protect', 'unprotect'];
 
@@ -44,8 +45,9 @@ export async function runBackup(args: BackupArgs, invocation: Invocation): Promi
       names.length === 0
         ? Object.values(session.inventory.guests).filter((c) => c.mode !== 'off')
         : names.map((n) => requireGuest(session.inventory, n));
-    if (args.all && action !== 'prune') throw new InputError('--all applies only to `backup prune`');
-    if (action === 'list') return await list(session, guests);
+    if (args.all && action !== 'prune' && action !== 'list')
+      throw new InputError('--all applies only to `backup list` and `backup prune`');
+    if (action === 'list') return await list(session, guests, args.all);
     if (action === 'prune') return await prune(session, names.length > 0, guests, args);
     if (action === 'create') return await create(session, guests, args.dryRun);
     const [guest] = guests;
@@ -53,11 +55,14 @@ export async function runBackup(args: BackupArgs, invocation: Invocation): Promi
       throw new InputError(
         `specify one guest and one backup: \`proxwarden backup ${action} NAME --volid VOLID\``,
       );
-    const { current, node, backups } = await listGuestBackups(session, guest);
-    const { storage } = guestForCluster(guest, current.cluster).backup;
-    if (!backups.some((b) => b.volid === args.volid))
-      throw new FailedError(`backup ${args.volid} of ${guest.name} not found on ${storage}`);
-    const api = await quorateApi(session, current.cluster);
+    const found = await listGuestBackups(session, guest, { all: false, requested: args.volid });
+    const { cluster } = found.current;
+    if (!found.backups.some((b) => b.volid === args.volid))
+      throw new FailedError(
+        `backup ${args.volid} of ${guest.name} not found on ${[...found.nodes.keys()].join(' or ')}`,
+      );
+    const [node, storage] = [listingNode(found, args.volid), storageOf(args.volid)];
+    const api = await quorateApi(session, cluster);
     if (!args.dryRun)
       await setProtection(session, api, { node, storage, volid: args.volid }, action === 'protect');
     printOut(
@@ -82,17 +87,21 @@ async function create(session: Session, guests: readonly ProtectedGuest[], dryRu
   return EXIT.ok;
 }
 
-async function list(session: Session, guests: readonly ProtectedGuest[]) {
+async function list(session: Session, guests: readonly ProtectedGuest[], all: boolean) {
   const now = session.runtime.clock.now();
   const rows: BackupRow[] = [];
   for (const guest of guests) {
-    const { backups, current, macs } = await listGuestBackups(session, guest, { despiteOutage: true });
+    const { backups, current, macs } = await listGuestBackups(session, guest, { despiteOutage: true, all });
     const rules = { guest, current, macs };
     const choice = chooseBackup(backups, { ...rules, now });
     rows.push(...backups.map((b) => backupRow(b, rules, choice)));
   }
   const { io } = session.invocation;
-  io.out(session.args.json ? toJson(rows) : backupTable(rows, now, io.columns));
+  const shown = all ? rows : recentRows(rows);
+  await session.reporter.end();
+  io.out(session.args.json ? toJson(rows) : backupTable(shown, now, io.columns));
+  if (!session.args.json && shown.length < rows.length)
+    printOut(io, `Showing ${shown.length} of ${rows.length} backups. Add --all to show the older ones.`);
   return EXIT.ok;
 }
 

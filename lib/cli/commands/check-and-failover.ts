@@ -38,6 +38,7 @@ import { healthText, statusRows } from '../../tell/views/status-table.ts';
 import { formatDuration } from '../../util/units.ts';
 import { stoppingGate } from '../../decide/gate.ts';
 import { ruleOf } from '../../model/gate-rules.ts';
+import { startOwedBackup } from '../run/owed-backup.ts';
 
 /** The heartbeat sends only the end of the log. */
 const LOG_LINES = 500;
@@ -197,6 +198,7 @@ async function oneRun(
   const left = await handOver(handed, args, invocation);
   if (!args.dryRun && only === undefined) {
     unnoted.push(...(await session.saveLastValid()));
+    left.push(...(await startOwedBackup(session, ran)));
     left.push(...(await features.beginDue(session, ran)));
   }
   const own = [...unnoted, ...untold, ...left].map(internalProblem);

@@ -3,17 +3,24 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { formatDuration } from '../../util/units.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import type { Copy } from '../../model/decision.ts';
-import { clustersOf, guestForCluster } from '../copies/clusters-and-vmids.ts';
+import { clustersOf } from '../copies/clusters-and-vmids.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
 import { clockSkewText, isClockInDoubt, createdAtByHostClock } from './clocks.ts';
 import { suspiciousSize } from './damaged.ts';
 import { isEpochOfCopy, postdatesCopy, NO_MACS, macMismatch, identifyBackup } from './identity.ts';
+import {
+  backupStoragesIn,
+  backupStoragesText,
+  isSameBackup,
+  storagePosition,
+} from '../../model/inventory/backup-storages.ts';
 
 /** The clocks of the host and the cluster may differ by this much before a backup counts as from the future. */
 export const CLOCK_SLACK_MS = 60_000;
 /** If a copy has been unreachable for less than this, its backup's age is close enough to the data loss. */
 const MENTION_SILENCE_AFTER_MS = 3_600_000;
 const HOUR_MS = 3_600_000;
+const REJECTIONS_SHOWN = 3;
 
 export interface BackupRules {
   readonly guest: ProtectedGuest;
@@ -81,9 +88,12 @@ function chooseFrom(
   let chosen: BackupView | null = null;
   let tooOld: BackupView | null = null;
   let unclaimed: BackupView | undefined;
-  const candidates = found.toSorted((a, b) => b.at - a.at);
+  const candidates = found.toSorted(byPreference(rules.guest));
   for (const backup of candidates) {
-    const problem = integrityProblem(backup, rules) ?? problemOf(backup, rules);
+    const problem: BackupProblem =
+      integrityProblem(backup, rules) ??
+      configProblem(backup, chosen ?? tooOld, rules) ??
+      problemOf(backup, rules);
     if (problem !== null) {
       rejected.push({ what: backup.volid, why: problem.why });
       if (problem.loss) tooOld ??= backup;
@@ -103,41 +113,61 @@ function chooseFrom(
   return { chosen, rejected, tooOld, doubt, ...(unclaimed === undefined ? {} : { unclaimed }) };
 }
 
-/**
- * Backups with the current copy's vmid. A backup that several clusters list counts once, preferably as the copy's own
- * cluster lists it.
- */
-function backupsOfCurrentCopy(backups: readonly BackupView[], { guest, current }: BackupRules): BackupView[] {
-  const found: BackupView[] = [];
-  for (const cluster of new Set([current.cluster, ...clustersOf(guest, undefined)])) {
-    const known = new Set(found.map(({ volid }) => archiveOf(volid)));
-    found.push(
-      ...backups.filter(
-        (b) => b.cluster === cluster && b.vmid === current.vmid && !known.has(archiveOf(b.volid)),
-      ),
-    );
-  }
-  return found;
+/** Orders backups newest first. Synchronized storages have backups of the same time, which follow the inventory. */
+export function byPreference(guest: ProtectedGuest): (a: BackupView, b: BackupView) => number {
+  const positionOf = ({ storage }: BackupView): number => storagePosition(guest, storage) ?? 0;
+  return (a, b) => b.at - a.at || positionOf(a) - positionOf(b);
+}
+
+/** Whether the backup's config was not requested, because a better backup was found first. */
+export function isUninspected({ archived, problem, unfinished }: BackupView): boolean {
+  return archived === null && problem === null && unfinished === null;
+}
+
+/** The first rejections and a count of the others, for messages. A frequent job leaves hundreds of backups. */
+export function summarizeRejections(rejected: BackupChoice['rejected']): BackupChoice['rejected'] {
+  if (rejected.length <= REJECTIONS_SHOWN + 1) return rejected;
+  const what = `${rejected.length - REJECTIONS_SHOWN} more backups`;
+  return [...rejected.slice(0, REJECTIONS_SHOWN), { what, why: 'see `proxwarden backup list`' }];
+}
+
+/** A backup that several clusters list counts once, preferably as the copy's own cluster lists it. */
+function distinctBackups(backups: readonly BackupView[], { guest, current }: BackupRules): BackupView[] {
+  const found = new Map<string, BackupView>();
+  for (const cluster of new Set([current.cluster, ...clustersOf(guest, undefined)]))
+    for (const backup of backups.filter((b) => b.cluster === cluster)) {
+      const key = `${storagePosition(guest, backup.storage)} ${archiveOf(backup.volid)}`;
+      if (!found.has(key)) found.set(key, backup);
+    }
+  return [...found.values()];
+}
+
+/** Backups with the current copy's vmid. */
+function backupsOfCurrentCopy(backups: readonly BackupView[], rules: BackupRules): BackupView[] {
+  return distinctBackups(
+    backups.filter(({ vmid }) => vmid === rules.current.vmid),
+    rules,
+  );
 }
 
 /** Backups of the guest's earlier copies, and the backup that an operator has named. */
 function backupsOfEarlierCopies(backups: readonly BackupView[], rules: BackupRules): BackupView[] {
-  const { current, named } = rules;
-  return backups.filter(
+  const { guest, current, named } = rules;
+  const earlier = backups.filter(
     (b) =>
-      b.cluster === current.cluster &&
-      (identifyBackup(b, rules).kind === 'retired' ||
-        (b.vmid !== current.vmid && named !== undefined && archiveOf(b.volid) === archiveOf(named.volid))),
+      identifyBackup(b, rules).kind === 'retired' ||
+      (b.vmid !== current.vmid && named !== undefined && isSameBackup(guest, b.volid, named.volid)),
   );
+  return distinctBackups(earlier, rules);
 }
 
 /** Why the backup may not be used for any copy; null: it may. */
 function integrityProblem(backup: BackupView, { guest, now, named }: BackupRules): BackupProblem {
   const never = (why: string): BackupProblem => ({ why, loss: false });
-  if (named !== undefined && archiveOf(backup.volid) !== archiveOf(named.volid))
+  if (named !== undefined && !isSameBackup(guest, backup.volid, named.volid))
     return never('another backup was requested');
-  const { storage } = guestForCluster(guest, backup.cluster).backup;
-  if (backup.storage !== storage) return never(`not on ${storage}`);
+  if (!backupStoragesIn(guest, backup.cluster).includes(backup.storage))
+    return never(`not on ${backupStoragesText(guest, backup.cluster)}`);
   if (backup.unfinished !== null) return never(`incomplete (${backup.unfinished})`);
   // An operator may deliberately name a damaged backup.
   if (backup.damaged !== null && named === undefined)
@@ -150,7 +180,17 @@ function integrityProblem(backup: BackupView, { guest, now, named }: BackupRules
   if (backup.verification === 'failed') return never('verification failed');
   if (guest.backup.requireVerified && backup.verification !== 'ok')
     return never('not verified, but backup.requireVerified is set');
-  return backup.archived === null ? never(backup.problem ?? 'its config has not been read') : null;
+  return null;
+}
+
+/** Why a backup without a config is rejected; null: its config was read. `better`: a newer backup that is intact. */
+function configProblem(backup: BackupView, better: BackupView | null, rules: BackupRules): BackupProblem {
+  if (backup.archived !== null) return null;
+  const why =
+    better !== null && isUninspected(backup)
+      ? (ageProblem(backup, rules)?.why ?? `older than ${better.volid}`)
+      : (backup.problem ?? 'its config has not been read');
+  return { why, loss: false };
 }
 
 /** Why a backup may not be used as one of the current copy; null: it may. */

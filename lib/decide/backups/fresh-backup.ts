@@ -1,23 +1,55 @@
 /** Checks that a fresh backup of an online source can be created, before the source is stopped for it. Pure. */
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { GuestCase } from '../decision-input.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { formatSize } from '../../util/units.ts';
 import { fail, pass } from '../gate.ts';
-import { guestForCluster } from '../copies/clusters-and-vmids.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import type { Gate, Copy } from '../../model/decision.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { backupAtRiskOfPruning } from './pre-outage.ts';
+import {
+  backupStoragesIn,
+  backupStoragesText,
+  hasSeveralStorages,
+} from '../../model/inventory/backup-storages.ts';
+import { storagesForMove } from './storages.ts';
+import { knownMacs } from './identity.ts';
 
 /** A guest may grow by this factor between two backups. */
 const GROWTH_FACTOR = 1.2;
 
 /**
- * The `backup` gate of a failover from an online source. It prevents stopping the source for a backup that must fail.
+ * The `backup` gate of a failover from an online source, and the storage for its backup: the best one that passes the
+ * gate.
  */
+export function planFreshBackup(
+  { guest, observation, record }: Pick<GuestCase, 'guest' | 'observation' | 'record'>,
+  view: ClusterView,
+  current: Copy,
+  targets: readonly Target[],
+): { gate: Gate; storage: string } {
+  const planFor = (storage: string): { gate: Gate; storage: string } => ({
+    storage,
+    gate: freshBackupGate(view, guest, storage, current, observation.backups, record),
+  });
+  const [first = ''] = backupStoragesIn(guest, current.cluster);
+  if (!hasSeveralStorages(guest)) return planFor(first);
+  const macs = knownMacs(guest, current, observation, record);
+  const plans = storagesForMove(guest, current, targets, observation, macs).map(planFor);
+  const gate = fail(
+    'backup',
+    `${current.node} cannot write a fresh backup for another node to ${backupStoragesText(guest, current.cluster)}`,
+    `compare backup.storage with \`pvesm status\` on ${current.node}, and run \`proxwarden doctor\``,
+  );
+  return plans.find((plan) => plan.gate.ok) ?? plans[0] ?? { gate, storage: first };
+}
+
+/** Prevents stopping the source for a backup to the storage `id` that must fail. */
 export function freshBackupGate(
   view: ClusterView,
-  { name, backup: { storage: id, keep } }: ProtectedGuest,
+  { name, backup: { keep } }: ProtectedGuest,
+  id: string,
   current: Copy,
   backups: readonly BackupView[],
   record: Pick<GuestState, 'kept'>,
@@ -59,14 +91,16 @@ export function freshBackupGate(
       );
 }
 
-/** Why the guest's backups could not be listed; null: they were. */
+/** Why the guest's backups could not be listed; null: those on at least one storage were. */
 export function backupListProblem(
   { unlisted = [] }: Pick<Observation, 'unlisted'>,
   guest: ProtectedGuest,
   { cluster }: Pick<Copy, 'cluster'>,
 ): string | null {
-  const { storage } = guestForCluster(guest, cluster).backup;
-  return unlisted.find((entry) => entry.cluster === cluster && entry.storage === storage)?.why ?? null;
+  const reasons = backupStoragesIn(guest, cluster).map(
+    (storage) => unlisted.find((entry) => entry.cluster === cluster && entry.storage === storage)?.why,
+  );
+  return reasons.includes(undefined) ? null : reasons.join('; ');
 }
 
 /** Why the copy's next backup does not fit on the storage (`0 B free, and …`); null: it fits, or that is unknown. */

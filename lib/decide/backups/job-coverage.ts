@@ -4,6 +4,7 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { BackupJob, JobChange } from '../../model/cluster/storage.ts';
 import type { Copy } from '../../model/decision.ts';
 import { lowestEpochOf } from '../copies/next-copy.ts';
+import { backupStoragesIn, storageInCluster } from '../../model/inventory/backup-storages.ts';
 
 export interface UncoveredCopy {
   /** The gap, in a sentence. */
@@ -15,7 +16,7 @@ export interface UncoveredCopy {
 /** A guest and its current copy. */
 export interface GuestWithCopy {
   readonly guest: ProtectedGuest;
-  readonly copy: Pick<Copy, 'vmid' | 'type' | 'node'>;
+  readonly copy: Pick<Copy, 'cluster' | 'vmid' | 'type' | 'node'>;
 }
 
 interface CoverageGap extends GuestWithCopy {
@@ -41,7 +42,7 @@ export function findUncoveredCopies(
       {
         what: `no backup job covers ${guestLabel(copy)}, the current copy of ${guest.name}; ${job.id} covers ${guestLabel({ ...copy, vmid: known })}`,
         command: coverageCommand(
-          { ...job, storage: job.storage ?? guest.backup.storage },
+          { ...job, storage: job.storage ?? storageInCluster(guest, copy.cluster, guest.backup.storage) },
           gaps.filter((gap) => gap.job === job).map((gap) => gap.copy.vmid),
         ),
       },
@@ -51,8 +52,7 @@ export function findUncoveredCopies(
 
 /** Jobs of deleted guests cover nothing, so the vmids have to exist as well. */
 function coverageGapOf({ guest, copy }: GuestWithCopy, enabled: readonly BackupJob[]): CoverageGap | null {
-  if (enabled.some((job) => coveredVmids(job).includes(copy.vmid) && (job.node ?? copy.node) === copy.node))
-    return null;
+  if (jobsCovering(copy, enabled).length > 0) return null;
   const found = enabled.flatMap((job) => {
     const ours = coveredVmids(job).flatMap((covered) => {
       const epoch = lowestEpochOf(guest, guest.cluster, covered);
@@ -61,7 +61,32 @@ function coverageGapOf({ guest, copy }: GuestWithCopy, enabled: readonly BackupJ
     const known = ours.toSorted((a, b) => a.epoch - b.epoch)[0]?.vmid;
     return known === undefined ? [] : [{ guest, copy, job, known }];
   });
-  return found.find(({ job }) => job.storage === guest.backup.storage) ?? found[0] ?? null;
+  return found.find(({ job }) => writesToBackupStorage(job, guest, copy.cluster)) ?? found[0] ?? null;
+}
+
+/** The enabled jobs that back up a copy. */
+export function jobsCovering(copy: Pick<Copy, 'vmid' | 'node'>, jobs: readonly BackupJob[]): BackupJob[] {
+  return jobs.filter(
+    (job) => job.enabled && coveredVmids(job).includes(copy.vmid) && (job.node ?? copy.node) === copy.node,
+  );
+}
+
+/** Whether a job of that cluster writes to a storage in which a failover of the guest looks. */
+export function writesToBackupStorage(
+  { storage }: BackupJob,
+  guest: ProtectedGuest,
+  cluster: string,
+): boolean {
+  return storage !== null && backupStoragesIn(guest, cluster).includes(storage);
+}
+
+/** States that jobs back up the copy, but only to storages that no failover reads; null: that is not the case. */
+export function unreadBackupsText({ guest, copy }: GuestWithCopy, jobs: readonly BackupJob[]): string | null {
+  const covering = jobsCovering(copy, jobs);
+  const job = covering.find(({ storage }) => storage !== null);
+  if (job === undefined || covering.some((each) => writesToBackupStorage(each, guest, copy.cluster)))
+    return null;
+  return `${job.id} backs up ${guestLabel(copy)} to ${job.storage ?? ''}, which a failover of ${guest.name} does not read; add that storage to backup.storage, and run \`proxwarden init --rights\``;
 }
 
 function coveredVmids({ guests, vmids }: BackupJob): number[] {

@@ -8,6 +8,7 @@ import type { Lineage } from '../../model/copies/lineage.ts';
 import { parseBackupNotes } from './notes.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
 import { identifyBackup, type BackupOwnerRules } from './identity.ts';
+import { groupBy } from '../../util/lists.ts';
 
 export interface PruneRules extends BackupOwnerRules {
   readonly keep: RetentionPolicy;
@@ -38,20 +39,27 @@ export function prunePlan(backups: readonly BackupView[], rules: PruneRules): Pr
   const newestFirst = backups.toSorted((a, b) => b.at - a.at);
   const successors = successorsByEpoch(newestFirst, rules);
   const spared = new Map(newestFirst.map((backup) => [backup, exemptionReason(backup, rules, successors)]));
-  const candidates = newestFirst.filter((backup) => spared.get(backup) === null);
-  const retainedBy = retainingRules(
-    candidates.map((backup) => backup.at),
-    rules.keep,
-  );
-  const { chosen, tooOld } = chooseBackup(backups, { ...rules, ownOnly: true });
-  const sound = chosen ?? tooOld;
+  const retainedBy = new Map<BackupView, string | null>();
+  const sound = new Set<BackupView>();
+  // Each storage keeps its own history: backups on one must not displace those that would survive its failure.
+  for (const there of groupBy(newestFirst, ({ storage }) => storage).values()) {
+    const candidates = there.filter((backup) => spared.get(backup) === null);
+    const reasons = retainingRules(
+      candidates.map(({ at }) => at),
+      rules.keep,
+    );
+    for (const [index, backup] of candidates.entries()) retainedBy.set(backup, reasons[index] ?? null);
+    const { chosen, tooOld } = chooseBackup(there, { ...rules, ownOnly: true });
+    const newest = chosen ?? tooOld;
+    if (newest !== null) sound.add(newest);
+  }
   return newestFirst.map((backup) => {
-    const reason = spared.get(backup) ?? retainedBy[candidates.indexOf(backup)] ?? null;
+    const reason = spared.get(backup) ?? retainedBy.get(backup) ?? null;
     if (reason !== null)
       return { backup, remove: false, why: reason, isProtected: backup.protected && !isInUse(backup, rules) };
-    if (sound === null)
+    if (sound.size === 0)
       return { backup, remove: false, why: 'the guest has no usable backup, so nothing is removed' };
-    if (backup === sound)
+    if (sound.has(backup))
       return { backup, remove: false, why: 'the newest usable backup, needed for a failover' };
     return { backup, remove: true, why: 'outside the retention policy' };
   });

@@ -22,6 +22,8 @@ import type { Gate, Copy, Verdict } from '../../model/decision.ts';
 import { proofOf } from '../proof/proof.ts';
 import { macMismatch } from '../backups/identity.ts';
 import { allCopies } from '../copies/find-copies.ts';
+import { backupStoragesText } from '../../model/inventory/backup-storages.ts';
+import { summarizeRejections } from '../backups/choose.ts';
 
 /** How long the current copy must have been in service. */
 export const CLEANUP_AFTER_MS = 7 * 24 * 3_600_000;
@@ -113,7 +115,11 @@ function cleanupGates(input: CleanupInput): Gate[] {
       ? pass('backup', `${backup.chosen.volid}, ${formatSpan(now - backup.chosen.at)} old`)
       : fail(
           'backup',
-          `there is no usable backup of ${itsName} on ${guest.backup.storage} (${backup.rejected.map((r) => `${r.what}: ${r.why}`).join('; ') || 'no backups found'})`,
+          `there is no usable backup of ${itsName} on ${backupStoragesText(guest, guest.cluster)} (${
+            summarizeRejections(backup.rejected)
+              .map((r) => `${r.what}: ${r.why}`)
+              .join('; ') || 'no backups found'
+          })`,
           `run \`proxwarden backup ${name}\``,
         ),
   ];

@@ -7,7 +7,7 @@ import { antiAffinityConflict, type OccupiedNode } from './anti-affinity.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { BackupView, StorageView } from '../../model/cluster/storage.ts';
 import type { Copy, FormerDisks } from '../../model/decision.ts';
-import { clustersOf, guestForCluster, isSameLocation } from '../copies/clusters-and-vmids.ts';
+import { clustersOf, isSameLocation } from '../copies/clusters-and-vmids.ts';
 import type { Reservations } from '../../model/copies/pending-copy.ts';
 import { deviceKey, diskKey, memoryKey, diskNeedKey, usedMemoryKey } from './reservations.ts';
 import { guestIssues, restoreTarget, UNKNOWN_PRIVILEGES } from './guest-issues.ts';
@@ -18,12 +18,15 @@ import { layoutOn, requiredBytesOn, resourceDemandOf, usedMemory } from './resou
 import type { HomeTarget } from './home-target.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
 import { bridgeIssues, originOf, planBridges, type ConfigOrigin } from './bridges.ts';
+import { storageInCluster } from '../../model/inventory/backup-storages.ts';
 
 export interface PlacementInput {
   readonly guest: ProtectedGuest;
   readonly current: Copy;
   readonly observation: Observation;
   readonly backup: BackupView | null;
+  /** Without `backup`: the storage that has or will get it; undefined: the guest's first. */
+  readonly backupStorage?: string | undefined;
   /** The guest's memory limit, bytes; null: unknown. */
   readonly memory: number | null;
   /** The guest's memory use when it was last seen running, in case the cluster's list no longer shows it. */
@@ -260,10 +263,18 @@ function antiAffinityBlocker(target: Target, { apart }: PlacementInput): Blocker
 /** Why the backup or the vmid is not available there; null: both are. */
 function backupOrVmidBlocker(
   { cluster, node }: Target,
-  { guest, current, observation, backup, vmidIn, over = null }: PlacementInput,
+  {
+    guest,
+    current,
+    observation,
+    backup,
+    backupStorage = guest.backup.storage,
+    vmidIn,
+    over = null,
+  }: PlacementInput,
 ): Blocker | null {
   const view = observation.clusters[cluster];
-  const { storage } = guestForCluster(guest, cluster).backup;
+  const storage = storageInCluster(guest, cluster, backup?.storage ?? backupStorage);
   if (view?.storages.some((s) => s.node === node && s.storage === storage && s.active) !== true)
     return blocker(`the backup storage ${storage} is not available on this node`, 'backup-storage');
   const archive = backup === null ? null : archiveOf(backup.volid);

@@ -4,12 +4,12 @@ import type { Target } from '../../model/inventory/inventory.ts';
 import { detailOfCopy, diskUsedBy, memoryUsedBy } from '../../model/cluster/guest-lookup.ts';
 import { exclusiveMappingPaths } from '../../model/cluster/resource-mappings.ts';
 import type { StorageView } from '../../model/cluster/storage.ts';
-import { guestForCluster } from '../copies/clusters-and-vmids.ts';
 import { requiredDiskBytes, restoredVolumes, type RestoreContent } from './disk-space.ts';
 import { storageForDisk } from './mounts.ts';
 import type { PlacementInput } from './placement.ts';
 import { diskNeedKey } from './reservations.ts';
 import { diskLayout, type DiskLayout } from './disk-layout.ts';
+import { storageInCluster } from '../../model/inventory/backup-storages.ts';
 
 /**
  * The capacity that a copy will use on its target: memory up to its limit, and disks up to their size, not the
@@ -37,7 +37,11 @@ export function resourceDemandOf(input: PlacementInput, { cluster, node }: Targe
     disks,
     needs,
     ...(devices.length === 0 ? {} : { devices }),
-    backups: guestForCluster(guest, current.cluster).backup.storage,
+    backups: storageInCluster(
+      guest,
+      current.cluster,
+      input.backup?.storage ?? input.backupStorage ?? guest.backup.storage,
+    ),
   };
 }
 

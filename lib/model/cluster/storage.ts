@@ -18,6 +18,8 @@ export const StorageView = z.object({
    * A ZFS storage without `sparse` reserves the whole size of a VM's disk. Absent: it does not, or that was not read.
    */
   reservesVmDisks: z.literal(true).optional(),
+  /** `cluster/node` that is, or runs, the storage's server. Read only for guests with several backup storages. */
+  host: z.string().optional(),
 });
 export type StorageView = z.infer<typeof StorageView>;
 

@@ -15,7 +15,11 @@ export function backupStoragesIn({ backup, elsewhere }: Owner, cluster: string):
     : (there.backupStorages ?? [there.backupStorage]);
 }
 
-/** The same for messages: `nas`, or `pbs1 or pbs2`. */
+export function hasSeveralStorages({ backup }: Pick<Owner, 'backup'>): boolean {
+  return backup.storages !== undefined;
+}
+
+/** The guest's storages for messages: `nas`, or `pbs1 or pbs2`. */
 export function backupStoragesText(guest: Owner, cluster: string): string {
   return backupStoragesIn(guest, cluster).join(' or ');
 }

@@ -120,6 +120,15 @@ export const GuestState = z.object({
   keptToldAt: z.number().nullable().default(null),
   /** Backups from before an outage, oldest first; absent: none. */
   kept: z.array(PreOutageBackup).optional(),
+  /** A copy that has no backup yet, or only one on its own node, and when a run last tried to repeat the backup. */
+  owedBackup: z
+    .object({
+      cluster: z.string(),
+      vmid: z.number().int(),
+      has: z.enum(['none', 'local']),
+      triedAt: z.number().optional(),
+    })
+    .optional(),
   /** The guest had onboot=1 before a failover, and has not been seen with it since. */
   onbootOwed: z.boolean().default(false),
   /** The onboot before `autostart: proxwarden` turned it off, until it is on again. `unknown`: it was never seen on. */

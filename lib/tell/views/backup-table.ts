@@ -8,6 +8,8 @@ import { identifyBackup, type BackupOwnerRules } from '../../decide/backups/iden
 import { formatSpan, formatSize, formatStamp } from '../../util/units.ts';
 import { table } from '../formats/tables.ts';
 import { INTERNAL } from '../../model/internal.ts';
+import { groupBy } from '../../util/lists.ts';
+import { RECENT_BACKUPS } from '../../decide/backups/to-inspect.ts';
 
 /** A backup; also a row of `--json`. Times are epoch ms, sizes bytes. */
 export interface BackupRow {
@@ -58,6 +60,13 @@ export function backupRow(backup: BackupView, rules: BackupOwnerRules, choice: B
       ? `would be used${choice.doubt === null ? '' : `; ${choice.doubt}`}`
       : (rejected ?? whoseWhy),
   };
+}
+
+/** Each guest's newest backups, and the older ones that are protected or would be used. `rows`: newest first. */
+export function recentRows(rows: readonly BackupRow[]): BackupRow[] {
+  return [...groupBy(rows, ({ container }) => container).values()].flatMap((own) =>
+    own.filter((row, index) => index < RECENT_BACKUPS || row.use || row.protected),
+  );
 }
 
 export function backupTable(rows: readonly BackupRow[], now: number, columns: number): string {

@@ -7,6 +7,7 @@ import type { Runner } from './runner.ts';
 import { PLUGS, StagedLab, type Shared, type Trap } from './staged-lab.ts';
 import { worldOf, type ClusterFile, type WorldFile } from './world.ts';
 import type { Lan } from '../../../lib/lab/cluster/node-state.ts';
+import { followOtherLabs } from '../../../lib/lab/hosted.ts';
 
 export class Labs implements Shared {
   /** The lab that most steps are about. */
@@ -50,6 +51,10 @@ export class Labs implements Shared {
       ['lab', this.main],
       ...Object.entries(others).map(([name, file], index) => [name, lab(file, index + 1)] as const),
     ];
+    const specs = [first, ...Object.values(others)].map((file, net) => specOf(file, net));
+    followOtherLabs(
+      this.all.flatMap((each, net) => (specs[net] === undefined ? [] : [{ spec: specs[net], lab: each }])),
+    );
   }
 
   get all(): readonly StagedLab[] {

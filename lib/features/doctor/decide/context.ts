@@ -9,7 +9,6 @@ import type { Assessment } from '../../../decide/decision-input.ts';
 import type { ClusterView, GuestDetail } from '../../../model/cluster/observation.ts';
 import type { BackupView } from '../../../model/cluster/storage.ts';
 import type { Copy } from '../../../model/decision.ts';
-import { guestForCluster } from '../../../decide/copies/clusters-and-vmids.ts';
 import {
   FINDINGS,
   type ClusterFacts,
@@ -19,6 +18,7 @@ import {
   type Subject,
 } from './facts.ts';
 import { addTo } from '../../../util/lists.ts';
+import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
 
 export interface DoctorContext {
   readonly inventory: Inventory;
@@ -71,9 +71,9 @@ export function buildDoctorContext(
           const at = a.copies.current;
           const cluster = at?.cluster ?? name;
           const detail = at === null ? null : (detailOfCopy(facts.observation, at) ?? null);
-          const { storage } = guestForCluster(a.guest, cluster).backup;
+          const storages = backupStoragesIn(a.guest, cluster);
           const backups = facts.observation.backups
-            .filter((b) => b.cluster === cluster && b.vmid === at?.vmid && b.storage === storage)
+            .filter((b) => b.cluster === cluster && b.vmid === at?.vmid && storages.includes(b.storage))
             .toSorted((x, y) => y.at - x.at);
           const record = facts.state.containers[a.guest.name];
           const macs = at === null ? [] : knownMacs(a.guest, at, facts.observation, record);
@@ -81,7 +81,9 @@ export function buildDoctorContext(
             at === null
               ? null
               : chooseBackup(
-                  facts.observation.backups.filter((b) => b.cluster === cluster && b.storage === storage),
+                  facts.observation.backups.filter(
+                    (b) => b.cluster === cluster && storages.includes(b.storage),
+                  ),
                   { guest: a.guest, current: at, macs, now: facts.at },
                 );
           const home = homeOf(a.guest, a.copies, facts.observation);

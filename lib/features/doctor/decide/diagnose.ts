@@ -33,6 +33,7 @@ import { unverifiedSettings, type NotVerified } from './not-verified.ts';
 import { checkShells } from './cluster/shells.ts';
 import { checkVotes } from './cluster/votes.ts';
 import { checkPairs } from './cluster/pair.ts';
+import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
 
 /** A subject that was checked. `summary` describes its state, without the findings. */
 export interface SubjectLine extends Subject {
@@ -200,7 +201,7 @@ function storagesOf({ name, containers }: ClusterContext): string[] {
   return [
     ...new Set(
       containers.flatMap((c) => [
-        c.guest.backup.storage,
+        ...backupStoragesIn(c.guest, name),
         ...(c.isProtected ? restoreStoragesIn(c.guest, name) : []),
       ]),
     ),

@@ -290,6 +290,10 @@ export const FINDINGS = {
   'backup-small': ['warn', 'the backup that would be used is much smaller than the others'],
   'backup-job-missing': ['warn', 'no backup job includes the guest'],
   'backup-job-disabled': ['warn', 'the backup job is disabled'],
+  'backup-job-of-copy': [
+    'warn',
+    'after a failover, a job would back up the copy to a storage that ProxWarden does not read',
+  ],
   'backup-job-elsewhere': ['warn', 'the backup job writes to another storage'],
   'backup-job-rare': ['warn', 'the backup job runs less often than backup.maxAge requires'],
   'backup-more-often': ['note', 'more frequent backups would reduce data loss at little cost'],

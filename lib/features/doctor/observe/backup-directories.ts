@@ -4,6 +4,7 @@ import type { Inventory } from '../../../model/inventory/inventory.ts';
 import { roleOf } from '../../../model/copies/guest-role.ts';
 import type { PveReads } from '../../../pve/api.ts';
 import type { CallOptions } from '../../../pve/http/transport.ts';
+import { hasSeveralStorages } from '../../../model/inventory/backup-storages.ts';
 
 /**
  * The active storages to which the inventory or an enabled job sends backups of the cluster's guests. Throws PveError.
@@ -31,7 +32,10 @@ export async function backupDirectories(
       const listedGuests = ownGuests.filter(
         ({ vmid }) =>
           jobs.some((job) => job.guests.includes(vmid)) ||
-          listed.some((guest) => guest.vmid === vmid && guest.backup.storage === id),
+          // With several storages, ProxWarden avoids those on which another guest uses the vmid.
+          listed.some(
+            (guest) => guest.vmid === vmid && guest.backup.storage === id && !hasSeveralStorages(guest),
+          ),
       );
       const node = resources.storages.find((candidate) => candidate.storage === id && candidate.active)?.node;
       if (listedGuests.length === 0 || node === undefined) return [];

@@ -1,7 +1,6 @@
 /** Everything that `doctor` reads: one full observation, and how the clusters are set up. Never writes. */
 import { readReplication } from './replication.ts';
 import type { ClusterFacts, EndpointFacts, DoctorFacts, NodeFacts, HostFacts } from '../decide/facts.ts';
-import { guestForCluster } from '../../../decide/copies/clusters-and-vmids.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import type { Cluster, Inventory } from '../../../model/inventory/inventory.ts';
 import type { PveReads } from '../../../pve/api.ts';
@@ -23,6 +22,7 @@ import { readQdeviceByNode, summarizeQdevice } from './qdevice.ts';
 import { tryReadCertificate } from './certificate.ts';
 import { hostIn } from '../../../util/url.ts';
 import { withFreshPairChecks } from './pair-checks.ts';
+import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
 
 /** A cluster's API, or the reason why there is no token for it. */
 export type ClusterAccess =
@@ -82,7 +82,9 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
       // Also read the fences of online nodes: a plug that doesn't respond now won't respond when it is needed.
       await addFences(view, Object.keys(cluster.nodes), state, deps);
       const selected = Object.values(inventory.guests).filter((c) => only.has(c.name));
-      const wanted = new Map(selected.map((c) => [guestForCluster(c, name).backup.storage, c.vmid]));
+      const wanted = new Map(
+        selected.flatMap((c) => backupStoragesIn(c, name).map((id) => [id, c.vmid] as const)),
+      );
       await verifyStorageAccess(view, wanted, api, { signal, timeoutMs: READ_TIMEOUT_MS });
       return [[name, await readRunningGuests(api, view, { signal, timeoutMs: READ_TIMEOUT_MS })] as const];
     }),

@@ -75,7 +75,8 @@ async function tryOnTwoNodes(
     drillJournals(context)
       .list()
       .operations.find(({ id }) => id === result.operation)?.data ?? {};
-  const marked = context.state.read().damagedBackups[archiveOf(plan.volid)] !== undefined;
+  const { damagedBackups } = context.state.read();
+  const marked = (damagedBackups[plan.volid] ?? damagedBackups[archiveOf(plan.volid)]) !== undefined;
   if (result.failure === null || unreadable === undefined || marked) return result;
   let again = plan;
   try {

@@ -37,7 +37,7 @@ import { restartGuests, stoppedAmong, type RestartResult } from './guests.ts';
 import { rehearsalDataOf } from '../../../act/operation/journals.ts';
 import { rehearsalJournals } from '../../../act/operation/journals.ts';
 import { notedAs, type StepNote } from '../../../model/step-note.ts';
-import { guestForCluster } from '../../../decide/copies/clusters-and-vmids.ts';
+import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
 
 /** For this long after a boot, a node is still autostarting its guests in their order. */
 const AUTOSTART_WINDOW_S = 90;
@@ -171,10 +171,12 @@ async function deleteRehearsalGuests(context: OperationContext, cluster: string)
       await attempt({ name: `stop ${guestLabel(copy)}`, run: (c, r) => stopTestCopy(c, r, copy) });
     await attempt({ name, run: (c, r) => removeTestCopy(c, r, copy) });
   }
-  await attempt({
-    name: cluster === guest.cluster ? 'remove backups' : `remove backups in ${cluster}`,
-    run: (c) => removeBackups(c, api, guestForCluster(guest, cluster).backup.storage),
-  });
+  const step = cluster === guest.cluster ? 'remove backups' : `remove backups in ${cluster}`;
+  for (const [position, storage] of backupStoragesIn(guest, cluster).entries())
+    await attempt({
+      name: position === 0 ? step : `${step} on ${storage}`,
+      run: (c) => removeBackups(c, api, storage),
+    });
   return problems;
 }
 

@@ -6,7 +6,6 @@ import {
   whyBackgroundWorkWaits,
   whyNodeCannotRestore,
 } from '../../drill/decide/background-work.ts';
-import { guestForCluster } from '../../../decide/copies/clusters-and-vmids.ts';
 import { dueForRefresh, hasUnwantedStandbys, withoutModifiedStandbys } from '../decide/due.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
@@ -16,6 +15,7 @@ import { listBackupsViaNodes, nodesWithStorage } from '../../../observe/backups.
 import { updateStandbys, readStandbys } from '../../../state/standbys.ts';
 import { directoryFlags } from '../../../cli/directories.ts';
 import type { Session } from '../../../cli/session.ts';
+import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
 
 /** How often to poll for new backups. */
 const POLL_INTERVAL_MS = 10 * 60_000;
@@ -81,24 +81,26 @@ async function newestBackups(
     const view = observation.clusters[current?.cluster ?? ''];
     const api = apis.get(current?.cluster ?? '');
     if (current === null || view === undefined || api === undefined) continue;
-    const { storage } = guestForCluster(guest, current.cluster).backup;
-    const { nodes } = nodesWithStorage(view, storage);
-    if (nodes.length === 0) continue;
-    const key = `${current.cluster}/${storage}`;
-    const list =
-      lists.get(key) ??
-      listBackupsViaNodes(api, nodes, storage, signal).then(
-        ({ listed }) => listed,
-        (error: unknown) => {
-          // `doctor` and the next failover report a storage that cannot be read.
-          rethrowUnlessRequestFailed(error, signal);
-          return [];
-        },
-      );
-    lists.set(key, list);
-    const guestBackups = (await list).filter(
-      ({ vmid, unfinished }) => vmid === current.vmid && unfinished === null,
-    );
+    const listStorage = (storage: string): Promise<readonly BackupView[]> => {
+      const { nodes } = nodesWithStorage(view, storage);
+      const key = `${current.cluster}/${storage}`;
+      if (nodes.length === 0) return Promise.resolve([]);
+      const list =
+        lists.get(key) ??
+        listBackupsViaNodes(api, nodes, storage, signal).then(
+          ({ listed }) => listed,
+          (error: unknown) => {
+            // `doctor` and the next failover report a storage that cannot be read.
+            rethrowUnlessRequestFailed(error, signal);
+            return [];
+          },
+        );
+      lists.set(key, list);
+      return list;
+    };
+    const guestBackups = (await Promise.all(backupStoragesIn(guest, current.cluster).map(listStorage)))
+      .flat()
+      .filter(({ vmid, unfinished }) => vmid === current.vmid && unfinished === null);
     const [first] = guestBackups.toSorted((a, b) => b.at - a.at);
     if (first !== undefined) newest.set(guest.name, first.volid);
   }

@@ -4,7 +4,6 @@
  */
 import type { RetentionPolicy } from '../../../../model/inventory/inventory.ts';
 import type { BackupJob } from '../../../../model/cluster/storage.ts';
-import { guestForCluster } from '../../../../decide/copies/clusters-and-vmids.ts';
 import { groupBy } from '../../../../util/lists.ts';
 import { listed } from '../../../../util/text.ts';
 import { formatDuration, formatSize } from '../../../../util/units.ts';
@@ -13,6 +12,7 @@ import type { DoctorFinding, LastBackupResult } from '../facts.ts';
 import { finding, type ClusterContext, type DoctorContext } from '../context.ts';
 import { maxRetainedCount, retentionPolicyOf, retentionFor, retentionText } from './retention.ts';
 import { longestScheduleGap, runsOfWeek } from './schedule.ts';
+import { writesToBackupStorage } from '../../../../decide/backups/job-coverage.ts';
 
 const HOUR_MS = 3_600_000;
 /** Candidate intervals in hours, best first. Each divides a day evenly. */
@@ -41,12 +41,12 @@ export function checkBackupFrequency({ clusters }: DoctorContext): DoctorFinding
 }
 
 /** The job's guests whose failovers restore from the storage that the job writes to. */
-function guestsOf({ containers, name }: ClusterContext, { guests, storage }: BackupJob): string[] {
+function guestsOf({ containers, name }: ClusterContext, job: BackupJob): string[] {
   return containers.flatMap(({ guest, at, isProtected }) =>
     isProtected &&
     at?.cluster === name &&
-    guests.includes(at.vmid) &&
-    guestForCluster(guest, name).backup.storage === storage
+    job.guests.includes(at.vmid) &&
+    writesToBackupStorage(job, guest, name)
       ? [guest.name]
       : [],
   );

@@ -3,26 +3,41 @@ import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
 import type { BackupJob, Retention } from '../../../../model/cluster/storage.ts';
 import { noBackupsAdvice } from './empty-list-advice.ts';
 import { backupListProblem } from '../../../../decide/backups/fresh-backup.ts';
-import { findUncoveredCopies, type UncoveredCopy } from '../../../../decide/backups/job-coverage.ts';
+import {
+  findUncoveredCopies,
+  type UncoveredCopy,
+  writesToBackupStorage,
+} from '../../../../decide/backups/job-coverage.ts';
 import { passthroughDisks } from './passthrough-disks.ts';
 import { formatDuration } from '../../../../util/units.ts';
 import type { DoctorFacts, DoctorFinding, Subject } from '../facts.ts';
 import { finding, type ClusterContext, type GuestContext, type DoctorContext } from '../context.ts';
 import { longestScheduleGap } from './schedule.ts';
 import { listed } from '../../../../util/text.ts';
+import {
+  backupStoragesIn,
+  backupStoragesText,
+  storageInCluster,
+} from '../../../../model/inventory/backup-storages.ts';
+import { checkBackupPlacement } from './placement.ts';
 
 export function checkBackups(context: DoctorContext): DoctorFinding[] {
+  const guests = context.clusters.flatMap(({ containers }) =>
+    containers.filter(({ isProtected }) => isProtected),
+  );
+  // The jobs and storages that matter are those of the cluster that the guest is in now.
   return context.clusters.flatMap((cluster) => {
     if (cluster.view === null) return [];
-    const there = cluster.containers.filter((c) => c.isProtected && c.at !== null);
+    const there = guests.filter(({ at }) => at?.cluster === cluster.name);
     const copies = there.flatMap(({ guest, at }) => (at === null ? [] : [{ guest, copy: at }]));
     const gaps = findUncoveredCopies(copies, cluster.facts.jobs ?? []);
     return there.flatMap((guestContext) => {
-      const { name, backup } = guestContext.guest;
-      const about: Subject = { cluster: cluster.name, kind: 'container', name };
+      const { guest, at } = guestContext;
+      const { name } = guest;
+      const about: Subject = { cluster: guest.cluster, kind: 'container', name };
       // A local storage is listed on one node only, and its problems are reported for the storage.
-      const local = cluster.view?.storages.some(
-        (s) => s.storage === backup.storage && s.node === guestContext.at?.node && !s.shared,
+      const local = backupStoragesIn(guest, cluster.name).every((id) =>
+        cluster.view?.storages.some((s) => s.storage === id && s.node === at?.node && !s.shared),
       );
       const passed = checkPassthroughDisks(guestContext, about);
       // The usual advice, to back up the guest, would copy the passthrough disks.
@@ -34,9 +49,10 @@ export function checkBackups(context: DoctorContext): DoctorFinding[] {
         }));
       return [
         ...passed,
-        ...(local === true ? [] : checkNewestBackup(guestContext, context.facts, about)),
+        ...(local ? [] : checkNewestBackup(guestContext, context.facts, about)),
         ...checkDamagedBackups(guestContext, about),
         ...checkBackupJobs(cluster, guestContext, about, gaps.get(name)),
+        ...checkBackupPlacement(context, guestContext, about),
       ];
     });
   });
@@ -66,6 +82,8 @@ function checkNewestBackup(
   if (choice === null || choice.chosen !== null) return [];
   const { name, backup } = guest;
   const make = [`proxwarden backup ${name}`];
+  const cluster = at?.cluster ?? guest.cluster;
+  const storages = backupStoragesText(guest, cluster);
   const unread = at === null ? null : backupListProblem(observation, guest, at);
   if (unread !== null)
     return [
@@ -73,7 +91,7 @@ function checkNewestBackup(
         'backup-unusable',
         about,
         `cannot list the backups: ${unread}`,
-        `check storage ${backup.storage}; without the list, no guest can be restored after a node failure`,
+        `check storage ${storages}; without the list, no guest can be restored after a node failure`,
       ),
     ];
   if (choice.tooOld !== null)
@@ -91,8 +109,8 @@ function checkNewestBackup(
       finding(
         'backup-missing',
         about,
-        `there is no backup of ${guestLabel(at ?? guest)} on ${backup.storage}`,
-        noBackupsAdvice(observation.clusters[at?.cluster ?? guest.cluster], backup.storage),
+        `there is no backup of ${guestLabel(at ?? guest)} on ${storages}`,
+        noBackupsAdvice(observation.clusters[cluster], storageInCluster(guest, cluster, backup.storage)),
         make,
       ),
     ];
@@ -101,7 +119,7 @@ function checkNewestBackup(
     finding(
       'backup-unusable',
       about,
-      `no backup on ${backup.storage} is usable (${backups.length} found): ${reasons.join('; ')}`,
+      `no backup on ${storages} is usable (${backups.length} found): ${reasons.join('; ')}`,
       'fix the cause, then create a new backup:',
       make,
     ),
@@ -148,6 +166,7 @@ function checkBackupJobs(
 ): DoctorFinding[] {
   if (facts.jobs === null || at === null) return [];
   const { backup } = guest;
+  const storages = backupStoragesText(guest, at.cluster);
   const covering = facts.jobs.filter((job) => job.guests.includes(at.vmid));
   const enabled = covering.filter((job) => job.enabled);
   const fix = 'Datacenter → Backup';
@@ -172,18 +191,18 @@ function checkBackupJobs(
             'backup-job-missing',
             about,
             'no backup job includes the guest',
-            `add the guest to a job that writes to ${backup.storage} (${fix}), or create a job with:`,
+            `add the guest to a job that writes to ${storages} (${fix}), or create a job with:`,
             ['proxwarden init'],
           ),
         ];
-  const onStorage = enabled.filter((job) => job.storage === backup.storage);
+  const onStorage = enabled.filter((job) => writesToBackupStorage(job, guest, at.cluster));
   if (onStorage.length === 0)
     return [
       finding(
         'backup-job-elsewhere',
         about,
-        `the backup job (${listed(enabled.map((j) => `${j.id} to ${j.storage ?? 'a directory'}`))}) does not write to ${backup.storage}, the storage that a failover restores from`,
-        `set backup.storage to the job's storage, or change the job to write to ${backup.storage}`,
+        `the backup job (${listed(enabled.map((j) => `${j.id} to ${j.storage ?? 'a directory'}`))}) does not write to ${storages}, the storage that a failover restores from`,
+        `add the job's storage to backup.storage, or change the job to write to ${storages}`,
       ),
     ];
   return [

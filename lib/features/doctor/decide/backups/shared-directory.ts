@@ -24,7 +24,7 @@ export function checkSharedDirectories({ clusters }: DoctorContext): DoctorFindi
         'backup-directory-shared',
         { cluster, kind: 'storage', name: storage.storage },
         conflictText(own, conflicts),
-        `use a separate ${kind} for each. Run the commands below on ${cluster}; for failovers they also add the storage of ${listed(others.map((other) => other.cluster))}. Set backup.storage to ${id} for ${cluster} and remove backup.storageIn. When you have done this for each, run \`proxwarden init --rights --cluster ${cluster}\` and \`proxwarden backup\``,
+        `use a separate ${kind} for each. Run the commands below on ${cluster}; for failovers they also add the storage of ${listed(others.map((other) => other.cluster))}. Set backup.storage to [${[id, ...others.map(dedicatedStorageId)].join(', ')}] for ${cluster} and remove backup.storageIn. When you have done this for each, run \`proxwarden init --rights --cluster ${cluster}\` and \`proxwarden backup\``,
         [
           ...createNamespaceCommands(storage, cluster),
           ...[own, ...others].flatMap((directory) =>

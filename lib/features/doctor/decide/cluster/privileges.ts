@@ -15,6 +15,7 @@ import { restoreStoragesIn } from '../../../../decide/copies/clusters-and-vmids.
 import { privilegesOf, type Role } from '../../../../model/cluster/roles.ts';
 import { listed } from '../../../../util/text.ts';
 import { groupBy } from '../../../../util/lists.ts';
+import { backupStoragesIn } from '../../../../model/inventory/backup-storages.ts';
 
 const GUEST_PURPOSE = 'view, back up, stop and copy guests';
 const EXPIRY_WARNING_MS = 30 * 86_400_000;
@@ -205,7 +206,9 @@ function requiredPrivileges(cluster: ClusterContext): RequiredPrivileges[] {
     // The checks of its targets report the storages that an incoming guest cannot use.
     if (guest.cluster !== cluster.name) continue;
     found.push(
-      need(`/storage/${guest.backup.storage}`, 'ProxWardenStore', 'list, create and read backups'),
+      ...backupStoragesIn(guest, cluster.name).map((id) =>
+        need(`/storage/${id}`, 'ProxWardenStore', 'list, create and read backups'),
+      ),
       ...(isProtected
         ? restoreStoragesIn(guest, cluster.name).map((id) =>
             need(`/storage/${id}`, 'ProxWardenStore', 'restore to the storage'),

@@ -5,6 +5,7 @@ import type { HostRoute } from '../../../../model/runtime.ts';
 import { isLoopback } from '../../../../util/address.ts';
 import { dependenciesOf, type Dependency } from './dependencies.ts';
 import type { DoctorFacts } from '../facts.ts';
+import { hostIn } from '../../../../util/url.ts';
 
 /** A node, or a running guest on it. */
 export interface Machine {
@@ -67,7 +68,11 @@ export function lossesWhile(
       cluster,
       node: name,
       guest: null,
-      addresses: ip === null ? [] : [ip],
+      // A stand-alone node may report another address than the one at which it is used.
+      addresses: [
+        ...(ip === null ? [] : [ip]),
+        ...(own.nodes.length === 1 ? (inventory.clusters[cluster]?.endpoints ?? []).map(hostIn) : []),
+      ],
       macs: [],
     })),
   );

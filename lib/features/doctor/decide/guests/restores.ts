@@ -60,7 +60,11 @@ function checkGuestIssues({ view }: ClusterContext, context: GuestContext, about
       : [
           {
             ...detail.config,
-            excluded: excludedFromBackup(exclusions, at, guestForCluster(guest, at.cluster).backup.storage),
+            excluded: excludedFromBackup(
+              exclusions,
+              at,
+              context.choice?.chosen?.storage ?? guestForCluster(guest, at.cluster).backup.storage,
+            ),
           },
         ];
   const issues = [...configsOf(context), ...next].flatMap((config) =>

@@ -7,7 +7,6 @@ import { standbyVmids } from '../../../../model/copies/standby.ts';
 import { DRILL_POOL, leavePoolCommand } from '../../../../model/cluster/roles.ts';
 import { listed } from '../../../../util/text.ts';
 import { formatAgo } from '../../../../util/units.ts';
-import { guestForCluster } from '../../../../decide/copies/clusters-and-vmids.ts';
 import { destroyStandbyCommand } from '../../../../decide/standby/modified.ts';
 import { blockerFromObservation, standbyOverview } from '../../../../decide/standby/overview.ts';
 import { tagObstacle } from '../../../standby/decide/tags.ts';
@@ -177,8 +176,7 @@ function suggestStandbys(cluster: ClusterContext, { facts }: DoctorContext): Doc
     const target = standby?.target ?? nodes[0];
     if (!isProtected || failover.identity === 'same-vmid' || !choice?.chosen || target === undefined)
       return [];
-    const { storage } = guestForCluster(guest, cluster.name).backup;
-    const bytes = choice.chosen.size;
+    const { storage, size: bytes } = choice.chosen;
     const ms = times.task({
       container: name,
       type: at?.type,

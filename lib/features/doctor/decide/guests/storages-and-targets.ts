@@ -4,9 +4,11 @@ import { nextEpoch, nextVmid, freeVmidCount } from '../../../../decide/copies/ne
 import { backupSpaceProblem } from '../../../../decide/backups/fresh-backup.ts';
 import type { StorageView } from '../../../../model/cluster/storage.ts';
 import type { DoctorFinding, Subject } from '../facts.ts';
-import { guestForCluster, targetLabel } from '../../../../decide/copies/clusters-and-vmids.ts';
+import { targetLabel } from '../../../../decide/copies/clusters-and-vmids.ts';
 import { counted, listed } from '../../../../util/text.ts';
 import { finding, type ClusterContext, type GuestContext, type DoctorContext } from '../context.ts';
+import { backupStoragesIn, hasSeveralStorages } from '../../../../model/inventory/backup-storages.ts';
+import { isHostDown } from '../../../../decide/backups/storages.ts';
 
 /** Warn when fewer vmids than this are free, before a move runs out of them. */
 const VMIDS_LOW = 3;
@@ -77,10 +79,11 @@ function storageUses(cluster: ClusterContext, { clusters }: DoctorContext): Stor
     .flatMap((context): StorageUse[] => {
       const { guest, at, isProtected } = context;
       if (at === null) return [];
-      const { storage } = guestForCluster(guest, cluster.name).backup;
       const places = isProtected ? usableTargets(context, cluster).map((target) => target.node) : [];
       const here = at.cluster === cluster.name ? [at.node] : [];
-      return [...here, ...places].map((node) => ({ storage, node, container: context }));
+      return backupStoragesIn(guest, cluster.name).flatMap((storage) =>
+        [...here, ...places].map((node) => ({ storage, node, container: context })),
+      );
     });
 }
 
@@ -94,12 +97,16 @@ function checkStorages(cluster: ClusterContext, context: DoctorContext): DoctorF
     const here = all.filter((use) => use.storage === id);
     const seen = (node: string): StorageView | undefined =>
       view?.storages.find((s) => s.storage === id && s.node === node);
+    // The node has its own finding.
+    if (here.some(({ node }) => isHostDown(seen(node) ?? {}, context.facts.observation.clusters))) continue;
     found.push(
       ...checkInactiveStorage(about, here, seen),
       ...checkContentType(about, here, seen),
       ...checkFreeSpace(about, cluster, here),
     );
-    const protectedUses = here.filter((use) => use.container.isProtected);
+    const protectedUses = here.filter(
+      ({ container }) => container.isProtected && !hasSeveralStorages(container.guest),
+    );
     const local = protectedUses.filter((use) => seen(use.node)?.shared === false);
     if (local.length > 0)
       found.push(

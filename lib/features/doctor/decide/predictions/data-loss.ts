@@ -1,22 +1,22 @@
 /** Estimates the data loss when a node fails: everything written since the last scheduled backup. Pure. */
 import type { Inventory } from '../../../../model/inventory/inventory.ts';
 import type { BackupJob } from '../../../../model/cluster/storage.ts';
-import { guestForCluster } from '../../../../decide/copies/clusters-and-vmids.ts';
 import type { Consequence } from './consequences.ts';
 import type { DoctorFacts } from '../facts.ts';
 import { longestScheduleGap } from '../backups/schedule.ts';
+import { survivingStorages } from '../backups/placement.ts';
 
 /**
- * The longest interval between backups to that storage, in milliseconds; null: no backup is scheduled, or the schedule
+ * The longest interval between backups to these storages, in milliseconds; null: no backup is scheduled, or the schedule
  * can't be parsed.
  */
 export function longestBackupInterval(
   jobs: readonly BackupJob[],
   vmid: number,
-  storage: string,
+  storages: readonly string[],
 ): number | null {
   const gaps = jobs
-    .filter((job) => job.enabled && job.storage === storage && job.guests.includes(vmid))
+    .filter((job) => job.enabled && storages.includes(job.storage ?? '') && job.guests.includes(vmid))
     .map((job) => (job.schedule === null ? null : longestScheduleGap(job.schedule)));
   const known = gaps.filter((gap) => gap !== null);
   // Several jobs together back up the guest at least as often as the most frequent one.
@@ -34,8 +34,8 @@ export function withDataLoss(
     const { from, backupAt = null } = consequence.action ?? {};
     if (consequence.event !== 'node-dies' || guest === undefined || from === undefined || backupAt === null)
       return consequence;
-    const { storage } = guestForCluster(guest, from.cluster).backup;
-    const gap = longestBackupInterval(facts.clusters[from.cluster]?.jobs ?? [], from.vmid, storage);
+    const storages = survivingStorages(inventory, facts, guest, from);
+    const gap = longestBackupInterval(facts.clusters[from.cluster]?.jobs ?? [], from.vmid, storages);
     // If a job has failed or is late, the current gap may already be longer.
     return gap === null ? consequence : { ...consequence, worstLossMs: Math.max(gap, facts.at - backupAt) };
   });

@@ -1,5 +1,5 @@
 /** `init --rights`: uses root's password to grant missing privileges to the token of a cluster in the inventory. */
-import { guestForCluster, restoreStoragesIn } from '../../../../decide/copies/clusters-and-vmids.ts';
+import { restoreStoragesIn } from '../../../../decide/copies/clusters-and-vmids.ts';
 import { mayChangeBridges } from '../../../../decide/target/bridges.ts';
 import type { OptionalRoles } from '../../../../model/cluster/roles.ts';
 import { InputError, PveError } from '../../../../util/errors.ts';
@@ -13,6 +13,7 @@ import { ROOT_PAM, obtainRootPassword } from '../root-password.ts';
 import { grantMissingPrivileges, PROXWARDEN_USER } from './privileges.ts';
 import { existingInventory } from './inventory-file.ts';
 import type { InitContext } from './types.ts';
+import { backupStoragesIn } from '../../../../model/inventory/backup-storages.ts';
 
 interface PrintedCommands {
   readonly commands: readonly string[];
@@ -109,8 +110,7 @@ export function selectCluster(inventory: Inventory | null, named: string | undef
 export function storagesUsedIn(inventory: Inventory | null, cluster: string): string[] {
   return Object.values(inventory?.guests ?? {})
     .filter((guest) => guest.cluster === cluster || guest.nodes.some((target) => target.cluster === cluster))
-    .map((guest) => guestForCluster(guest, cluster))
-    .flatMap((guest) => [guest.backup.storage, ...restoreStoragesIn(guest, cluster)]);
+    .flatMap((guest) => [...backupStoragesIn(guest, cluster), ...restoreStoragesIn(guest, cluster)]);
 }
 
 /**

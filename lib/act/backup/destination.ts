@@ -1,0 +1,105 @@
+/** Finds the storages for a new backup, and records when a guest still lacks one that would survive its node. */
+import { knownMacs } from '../../decide/backups/identity.ts';
+import { runningBackupText } from '../../decide/backups/node-busy.ts';
+import {
+  backupDestinations,
+  unreachableStorages,
+  type BackupDestination,
+} from '../../decide/backups/storages.ts';
+import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
+import { copiesOf } from '../../decide/copies/find-copies.ts';
+import type { Copy } from '../../model/decision.ts';
+import {
+  backupStoragesIn,
+  backupStoragesText,
+  hasSeveralStorages,
+  storageInCluster,
+} from '../../model/inventory/backup-storages.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { Operation } from '../../model/operation.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import { isServedByNode } from '../../observe/storage-hosts.ts';
+import { FailedError } from '../../util/errors.ts';
+import { listed } from '../../util/text.ts';
+import type { ActContext } from '../operation/context.ts';
+import { observeGuestFresh } from '../operation/observe-fresh.ts';
+
+type Location = Pick<Copy, 'cluster' | 'node' | 'vmid'>;
+
+/** The storage that the decision chose for the backup of a move's source; null: `copy` is no such source. */
+export function storageOfMove(guest: ProtectedGuest, { action }: Operation, copy: Location): string | null {
+  if (action === null || !action.sourceAlive || !isSameLocation(action.from, copy)) return null;
+  return storageInCluster(guest, copy.cluster, action.takes?.backups ?? guest.backup.storage);
+}
+
+/**
+ * The storages to try, best first. Throws FailedError if none of several is usable, or if the backup would have to wait
+ * for one that may be stuck.
+ */
+export async function findDestinations(
+  context: ActContext,
+  guest: ProtectedGuest,
+  copy: Location,
+): Promise<[BackupDestination, ...BackupDestination[]]> {
+  const { cluster, node } = copy;
+  const state = context.state.read();
+  if (!hasSeveralStorages(guest)) {
+    const [storage = ''] = backupStoragesIn(guest, cluster);
+    return [{ storage, isLocal: await isServedByNode({ ...context, state }, copy, storage) }];
+  }
+  const observation = await observeGuestFresh(context, guest, { services: false });
+  const record = state.containers[guest.name];
+  const { current } = copiesOf(guest, observation, record);
+  const macs = current === null ? guest.macs : knownMacs(guest, current, observation, record);
+  const [first, ...others] = backupDestinations(guest, copy, observation, macs);
+  if (first === undefined)
+    throw new FailedError(
+      `${node} cannot write a backup of ${guest.name} to ${backupStoragesText(guest, cluster)}`,
+      {
+        hint: `run \`pvesm status\` on ${node}, and \`proxwarden doctor\``,
+      },
+    );
+  await assertNotStuck(context, copy, unreachableStorages(guest, copy, observation));
+  return [first, ...others];
+}
+
+/** A job that writes to a failed storage keeps the node's vzdump lock, for which a new backup would wait three hours. */
+async function assertNotStuck(
+  { apis, signal }: ActContext,
+  { cluster, node }: Location,
+  unreachable: readonly string[],
+): Promise<void> {
+  if (unreachable.length === 0) return;
+  const running = (await apis.get(cluster)?.runningTasks(node, 'vzdump', { signal })) ?? [];
+  const task = running.find(({ ours }) => !ours);
+  if (task !== undefined)
+    throw new FailedError(
+      `${runningBackupText({ node, guest: task.id })}, which may be waiting for ${listed(unreachable)}; if it makes no progress, run \`pvesh delete '/nodes/${node}/tasks/${task.upid}'\` on ${node}`,
+    );
+}
+
+/** Records what the copy has until a backup succeeds on a storage that would survive its node; null: one has. */
+export async function recordOwedBackup(
+  { state }: ActContext,
+  guest: ProtectedGuest,
+  { cluster, vmid }: Location,
+  has: NonNullable<GuestState['owedBackup']>['has'] | null,
+): Promise<void> {
+  if (!hasSeveralStorages(guest)) return;
+  await state.update((s) => {
+    const record = s.containers[guest.name];
+    const before = record?.owedBackup;
+    const isSameCopy = before?.cluster === cluster && before.vmid === vmid;
+    if (record === undefined) return;
+    if (has !== null) record.owedBackup = { cluster, vmid, has };
+    else if (isSameCopy) delete record.owedBackup;
+  });
+}
+
+/** The warning for a backup that would be lost with the guest's node. */
+export function localBackupText(guest: ProtectedGuest, { node }: Location, volid: string): string {
+  const next = hasSeveralStorages(guest)
+    ? 'ProxWarden repeats the backup when another storage in backup.storage is reachable'
+    : 'add a storage on another machine to backup.storage';
+  return `${volid} would be lost if ${node} failed; ${next}`;
+}

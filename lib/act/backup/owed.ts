@@ -1,0 +1,62 @@
+/** Finds guests whose backup is to be repeated, because it failed or could only be written to the guest's own node. */
+import { backupDestinations, type BackupDestination } from '../../decide/backups/storages.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import { addStorageHosts } from '../../observe/storage-hosts.ts';
+import { messageOf, rethrowUnlessExpected } from '../../util/errors.ts';
+import type { ActContext } from '../operation/context.ts';
+import { findDestinations } from './destination.ts';
+
+/** After a failed attempt. A storage that appears active may hang, so it is not queried in every run. */
+const RETRY_MS = 15 * 60_000;
+
+/**
+ * The next guest to back up, recorded as tried; null: none is due. `mayRun`: whether a guest is healthy, and neither
+ * busy nor suspended.
+ */
+export async function claimOwedBackup(
+  context: ActContext,
+  observation: Observation,
+  mayRun: (name: string) => boolean,
+): Promise<ProtectedGuest | null> {
+  const { containers } = context.state.read();
+  for (const guest of Object.values(context.inventory.guests)) {
+    const record = containers[guest.name];
+    if (record?.owedBackup === undefined || guest.mode === 'off' || !mayRun(guest.name)) continue;
+    if (await claim(context, observation, guest, record)) return guest;
+  }
+  return null;
+}
+
+async function claim(
+  context: ActContext,
+  observation: Observation,
+  guest: ProtectedGuest,
+  { current, owedBackup: owed }: GuestState,
+): Promise<boolean> {
+  const { state, apis, runtime, reporter, signal } = context;
+  const now = runtime.clock.now();
+  if (owed === undefined || current?.cluster !== owed.cluster || current.vmid !== owed.vmid) return false;
+  if (owed.triedAt !== undefined && Math.abs(now - owed.triedAt) < RETRY_MS) return false;
+  if (!apiResponds(observation.clusters[current.cluster], current.node)) return false;
+  const helps = ({ isLocal }: BackupDestination): boolean => !isLocal || owed.has === 'none';
+  try {
+    await addStorageHosts({ ...context, state: state.read() }, observation, [{ guest, current }]);
+    if (!backupDestinations(guest, current, observation, []).some(helps)) return false;
+    // A node runs one backup at a time.
+    const running = await apis.get(current.cluster)?.runningTasks(current.node, 'vzdump', { signal });
+    if (running?.length !== 0) return false;
+    await state.update((s) => {
+      const entry = s.containers[guest.name]?.owedBackup;
+      if (entry !== undefined) entry.triedAt = now;
+    });
+    return (await findDestinations(context, guest, current)).some(helps);
+  } catch (error) {
+    rethrowUnlessExpected(error, signal);
+    const text = `cannot repeat the backup yet: ${messageOf(error)}`;
+    reporter.report({ kind: 'note', level: 'warn', container: guest.name, text });
+    return false;
+  }
+}

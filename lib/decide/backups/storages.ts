@@ -1,0 +1,157 @@
+/** Decides which of a guest's backup storages receives a new backup, and which can serve a failover. Pure. */
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { BackupView, StorageView } from '../../model/cluster/storage.ts';
+import type { Copy } from '../../model/decision.ts';
+import {
+  backupStoragesIn,
+  hasSeveralStorages,
+  storageInCluster,
+} from '../../model/inventory/backup-storages.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
+import { listed } from '../../util/text.ts';
+import { clustersOf } from '../copies/clusters-and-vmids.ts';
+import { macMismatch } from './identity.ts';
+import { parseNodeKey } from '../../model/cluster/node-key.ts';
+
+type Seen = Pick<Observation, 'clusters' | 'backups' | 'unlisted'>;
+type Location = Pick<Copy, 'cluster' | 'node' | 'vmid'>;
+
+export interface BackupDestination {
+  readonly storage: string;
+  /** The storage fails together with the guest's node. */
+  readonly isLocal: boolean;
+}
+
+/**
+ * The storages that can take a backup of the copy now: first those that would survive the failure of its node, each in
+ * the inventory's order. `macs`: the guest's MAC addresses.
+ */
+export function backupDestinations(
+  guest: ProtectedGuest,
+  copy: Location,
+  seen: Seen,
+  macs: readonly string[],
+): BackupDestination[] {
+  return backupStoragesIn(guest, copy.cluster)
+    .flatMap((storage) => {
+      const here = activeStorage(seen, copy, storage);
+      return here?.content.includes('backup') !== true || isGroupOfAnother(guest, copy, storage, seen, macs)
+        ? []
+        : [{ storage, isLocal: !here.shared || here.host === `${copy.cluster}/${copy.node}` }];
+    })
+    .toSorted((a, b) => Number(a.isLocal) - Number(b.isLocal));
+}
+
+/** Whether a guest with the same vmid in another cluster is backed up there. Proxmox VE would prune them as one. */
+function isGroupOfAnother(
+  { vmidShare }: ProtectedGuest,
+  { cluster, vmid }: Location,
+  storage: string,
+  { backups }: Seen,
+  macs: readonly string[],
+): boolean {
+  if (vmidShare === undefined || macs.length === 0) return false;
+  const [newest] = backups
+    .filter((b) => b.cluster === cluster && b.storage === storage && b.vmid === vmid && b.archived !== null)
+    .toSorted((a, b) => b.at - a.at);
+  return newest?.archived != null && macMismatch(newest.archived.macs, macs) !== null;
+}
+
+/** Whether the storage is served by a node that is known not to respond. */
+export function isHostDown({ host }: Pick<StorageView, 'host'>, clusters: Seen['clusters']): boolean {
+  if (host === undefined) return false;
+  const { cluster, node } = parseNodeKey(host);
+  const view = clusters[cluster];
+  const { online, apiAnswers } = view?.nodes.find(({ name }) => name === node) ?? {};
+  return view?.via === null || online === false || apiAnswers === false;
+}
+
+/** The storage as a node sees it; undefined: the node can't use it now. */
+function activeStorage(seen: Seen, { cluster, node }: Target, storage: string): StorageView | undefined {
+  const view = seen.clusters[cluster];
+  const here = view?.storages.find((s) => s.node === node && s.storage === storage && s.active);
+  // A storage stays active in the cluster's list for minutes after it has failed.
+  return here?.shared === true && isUnlisted(seen, cluster, storage) ? undefined : here;
+}
+
+function isUnlisted({ unlisted = [] }: Seen, cluster: string, storage: string): boolean {
+  return unlisted.some((entry) => entry.cluster === cluster && entry.storage === storage);
+}
+
+/** The storages for the backup that moves a running copy, best first. One of `targets` must be able to read it. */
+export function storagesForMove(
+  guest: ProtectedGuest,
+  copy: Location,
+  targets: readonly Target[],
+  seen: Seen,
+  macs: readonly string[],
+): string[] {
+  const all = backupDestinations(guest, copy, seen, macs).map(({ storage }) => storage);
+  const readable = all.filter((storage) =>
+    targets.some((target) => {
+      const there = storageOnTarget(guest, copy, target, seen, storage);
+      // Two local storages are different ones, even with the same ID.
+      return there !== undefined && (there.shared || activeStorage(seen, copy, storage)?.shared === true);
+    }),
+  );
+  // Without a usable target, the placement reports what each one lacks.
+  return readable.length > 0 ? readable : all.filter((id) => activeStorage(seen, copy, id)?.shared === true);
+}
+
+function storageOnTarget(
+  guest: ProtectedGuest,
+  copy: Location,
+  target: Target,
+  seen: Seen,
+  storage: string,
+): StorageView | undefined {
+  const isOther = target.cluster !== copy.cluster || target.node !== copy.node;
+  return isOther && apiResponds(seen.clusters[target.cluster], target.node)
+    ? activeStorage(seen, target, storageInCluster(guest, target.cluster, storage))
+    : undefined;
+}
+
+/** The backups, with those rejected that none of `targets` can read, so that another storage gets its turn. */
+export function backupsForTargets(
+  guest: ProtectedGuest,
+  copy: Location,
+  targets: readonly Target[],
+  seen: Seen,
+): readonly BackupView[] {
+  if (!hasSeveralStorages(guest)) return seen.backups;
+  const readable = backupStoragesIn(guest, copy.cluster).filter((storage) =>
+    targets.some((target) => storageOnTarget(guest, copy, target, seen, storage) !== undefined),
+  );
+  return seen.backups.map((backup) =>
+    readable.length === 0 || readable.includes(storageInCluster(guest, copy.cluster, backup.storage))
+      ? backup
+      : { ...backup, archived: null, problem: `no target node can access ${backup.storage}` },
+  );
+}
+
+/** The guest's storages that no cluster could list, by their IDs in the copy's cluster. */
+export function unreachableStorages(guest: ProtectedGuest, copy: Location, seen: Seen): string[] {
+  const isListedIn = (cluster: string, storage: string): boolean => {
+    const view = seen.clusters[cluster];
+    if (view?.via == null || isUnlisted(seen, cluster, storage)) return false;
+    // Another cluster's local storage may be the same one, exported. It is if it contains backups of the copy.
+    return (
+      cluster === copy.cluster ||
+      view.storages.some((s) => s.storage === storage && s.shared) ||
+      seen.backups.some((b) => b.cluster === cluster && b.storage === storage && b.vmid === copy.vmid)
+    );
+  };
+  return backupStoragesIn(guest, copy.cluster).filter(
+    (storage) =>
+      !clustersOf(guest, undefined).some((name) => isListedIn(name, storageInCluster(guest, name, storage))),
+  );
+}
+
+/** States that a newer backup than the chosen one may exist; null: all storages were read, or there is only one. */
+export function newerBackupDoubt(guest: ProtectedGuest, copy: Location, seen: Seen): string | null {
+  const unread = hasSeveralStorages(guest) ? unreachableStorages(guest, copy, seen) : [];
+  return unread.length === 0
+    ? null
+    : `${listed(unread)} ${unread.length === 1 ? 'is' : 'are'} unreachable and may contain a newer backup`;
+}

@@ -1,0 +1,10 @@
+- cron
+- run backup list web
+- expect said /Showing 20 of 24 backups/
+- kill pve1
+- cron 2
+- expect at most 999 reads
+- cron
+- expect running web on pve2
+- expect said /20 more backups/
+- expect no reads of /extractconfig.*T(10|11%3A[0-4]|11%3A54)/

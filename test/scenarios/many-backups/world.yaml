@@ -1,0 +1,31 @@
+containers:
+  - { vmid: 101, name: web, node: pve1, serves: ['http 10.0.0.101:80'] }
+storages:
+  - { id: local, content: [rootdir, images] }
+  - { id: nas, content: [backup], shared: true }
+  - { id: pbs, type: pbs, content: [backup] }
+backups:
+  - { vmid: 101, storage: pbs, age: 1m }
+  - { vmid: 101, storage: pbs, age: 6m }
+  - { vmid: 101, storage: pbs, age: 11m }
+  - { vmid: 101, storage: pbs, age: 16m }
+  - { vmid: 101, storage: pbs, age: 21m }
+  - { vmid: 101, storage: pbs, age: 26m }
+  - { vmid: 101, storage: pbs, age: 31m }
+  - { vmid: 101, storage: pbs, age: 36m }
+  - { vmid: 101, storage: pbs, age: 41m }
+  - { vmid: 101, storage: pbs, age: 46m }
+  - { vmid: 101, storage: pbs, age: 51m }
+  - { vmid: 101, storage: pbs, age: 56m }
+  - { vmid: 101, storage: pbs, age: 61m }
+  - { vmid: 101, storage: pbs, age: 66m }
+  - { vmid: 101, storage: pbs, age: 71m }
+  - { vmid: 101, storage: pbs, age: 76m }
+  - { vmid: 101, storage: pbs, age: 81m }
+  - { vmid: 101, storage: pbs, age: 86m }
+  - { vmid: 101, storage: pbs, age: 91m }
+  - { vmid: 101, storage: pbs, age: 96m }
+  - { vmid: 101, storage: pbs, age: 101m }
+  - { vmid: 101, storage: pbs, age: 106m }
+  - { vmid: 101, storage: pbs, age: 111m }
+  - { vmid: 101, storage: pbs, age: 116m }

@@ -1,0 +1,13 @@
+- cron
+- kill pve1
+- cron 3
+- api POST /nodes/pve2/vzdump vmid=102 storage=pbs2 mode=snapshot
+- run fence confirm attic/pve1
+- cron
+- expect running web on pve2
+- expect said /may be waiting for pbs1/
+- cron
+- expect 0 calls of /POST .*vzdump .*vmid=10000101/
+- wait 30m
+- cron 2
+- expect 1 calls of /POST .*vzdump .*vmid=10000101/

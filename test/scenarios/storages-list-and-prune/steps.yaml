@@ -1,0 +1,19 @@
+- cron
+- run backup web
+- server pbs read-only
+- run backup web
+- expect exit 0
+- expect 1 calls of /POST .*vzdump .*storage=nas/
+- server pbs well
+- run backup protect web --volid BACKUP(101,3)
+- expect 1 protected backups
+- run backup prune web --all
+- expect 3 backups of 101
+- run backup list web
+- server pbs offline
+- run backup list web
+- expect exit 0
+- expect said /pbs is unreachable/
+- run failover web --planned
+- expect running web on pve2
+- expect 1 calls of /POST .nodes.pve2.lxc .*nas/

@@ -1,0 +1,27 @@
+- cron
+- expect audit web by-hand
+- expect no finding dependency-on-node
+- expect no finding backup-storage-local
+- kill pve1
+- expect at most 999 reads
+- cron 3
+- run fence confirm attic/pve1
+- cron
+- expect running web on pve2
+- expect said /pbs1 is unreachable and may contain a newer backup/
+- expect said /would be lost if pve2 failed/
+- expect no reads of /storage\/pbs1/
+- cron
+- expect 1 calls of /POST .*vzdump/
+- revive pve1
+- wait 1m
+- cron 3
+- expect 1 calls of /POST .nodes.pve2.vzdump .*storage=pbs1/
+- expect 2 calls of /POST .*vzdump/
+- expect 0 protected backups
+- kill pve2
+- cron 3
+- run fence confirm cellar/pve2
+- cron
+- expect running web on pve1
+- expect 1 calls of /POST .nodes.pve1.lxc .*pbs1.*ct.*10000101/
