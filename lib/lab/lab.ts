@@ -1,3 +1,4 @@
+import { addLoad, type LoadKind } from './guests/load.ts';
 import { serve } from './api/daemons.ts';
 import type { Checker } from './checker.ts';
 import { requestStart, requestStop } from './cluster/ha-requests.ts';
@@ -102,6 +103,10 @@ export class Lab implements LabControl {
     this.#world.nodes.link(node, linked);
   }
 
+  dropPackets(node: string, drops: boolean): void {
+    this.#world.nodes.get(node).dropsPackets = drops;
+  }
+
   runDaemon(node: string, runs: boolean): void {
     this.#world.nodes.runDaemon(node, runs);
   }
@@ -148,6 +153,10 @@ export class Lab implements LabControl {
 
   breakService(hostname: string): void {
     this.#world.guests.breakService(hostname, true);
+  }
+
+  addLoad(hostname: string, kind: LoadKind, ms: number): void {
+    addLoad(this.#world, hostname, kind, ms);
   }
 
   mendService(hostname: string): void {

@@ -8,6 +8,9 @@ import { carryOut, isLogin, logIn } from './routes.ts';
 const API = '/api2/json';
 /** How long Proxmox delays the response to a failed login. */
 const AUTH_DELAY_MS = 3_000;
+/** pveproxy's `max_workers`. */
+const WORKERS = 3;
+const WORKER_POLL_MS = 500;
 
 /**
  * Handles a request that arrives at a node. `onIt`: the request comes from a program on that node, so it needs no
@@ -23,6 +26,7 @@ export async function serve(
   if (wasHung && request.method !== 'GET')
     world.backlog.push({ node, work: () => respond(world, node, request) });
   if (wasHung) throw new LabUnreachable(node, 'timeout');
+  while (world.nodes.get(node).blockedWorkers >= WORKERS) await world.core.sleep(WORKER_POLL_MS);
   const response = await respond(world, node, request);
   // The node may have failed while handling the request. The client then cannot know whether the call took effect.
   const { power, network, hung } = world.nodes.get(node);

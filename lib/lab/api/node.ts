@@ -84,6 +84,13 @@ async function queryUrl({ world, caller, node, params }: Call): Promise<never> {
   const isAdmin = caller.mayAny('/', ['Sys.Audit']) && caller.mayAny('/', ['Sys.Modify']);
   if (!isAdmin) caller.demand(`/nodes/${node}`, 'Sys.AccessNetwork');
   const url = URL.canParse(params.must('url')) ? new URL(params.must('url')) : null;
-  const line = url === null ? '400 URL must be absolute' : await headRequestStatus(world, node, url);
-  throw new ApiError(500, `invalid server response: '${line}'`);
+  // The request is synchronous, so its worker serves nothing else, even after the client has given up.
+  const state = world.nodes.get(node);
+  state.blockedWorkers += 1;
+  try {
+    const line = url === null ? '400 URL must be absolute' : await headRequestStatus(world, node, url);
+    throw new ApiError(500, `invalid server response: '${line}'`);
+  } finally {
+    state.blockedWorkers -= 1;
+  }
 }

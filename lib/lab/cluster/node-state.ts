@@ -10,7 +10,11 @@ export interface NodeState {
   network: 'up' | 'cut';
   /** Whether the corosync link between the nodes works. All other traffic depends on `network`. */
   linked: boolean;
+  /** A firewall silently drops the packets between this node and the others. */
+  dropsPackets: boolean;
   api: boolean;
+  /** How many of the API's workers are waiting for another machine. */
+  blockedWorkers: number;
   /** The node's API accepts connections but never responds. */
   hung: boolean;
   /** The node is shutting down, and its API has stopped. */
@@ -47,7 +51,9 @@ export function runningNodes(core: Core, spec: WorldSpec): NodeState[] {
     power: 'on',
     network: 'up',
     linked: true,
+    dropsPackets: false,
     api: true,
+    blockedWorkers: 0,
     hung: false,
     goingDown: false,
     corosync: true,

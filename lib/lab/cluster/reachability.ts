@@ -15,6 +15,8 @@ const TIMES = {
   freshDeath: 5_000,
   connectTimeout: 30_000,
   noRoute: 3_000,
+  /** Linux repeats an unanswered SYN for this long (unmeasured). */
+  synRetries: 127_000,
 } as const;
 
 /** Which report of a node `viewer` shows: a fresh one, the frozen last one, or none. */
@@ -51,6 +53,10 @@ export async function headRequestStatus(
   const node = lan.get(url.hostname);
   const failed = (why: string): string =>
     `500 Can't connect to ${url.hostname}:${url.port || '443'} (${why})`;
+  if (node?.dropsPackets === true || nodes.get(from).dropsPackets) {
+    await core.sleep(TIMES.synRetries);
+    return failed('Connection timed out');
+  }
   const isLinked = node?.linked === true && nodes.get(from).linked;
   if (node?.power !== 'on' || node.network !== 'up' || !isLinked) {
     await core.sleep(TIMES.noRoute);

@@ -7,7 +7,8 @@ import type { Ended } from './programs.ts';
 /**
  * A running copy of a guest. It depends on its node and its disk, not on its config, which can be moved away while the
  * copy runs.
- */
+ */ import type { Load } from './load.ts';
+
 export interface LabCopy {
   readonly node: string;
   readonly vmid: number;
@@ -30,6 +31,7 @@ export interface LabCopy {
   readonly apart?: true;
   /** QEMU is not responding. The guest is frozen, but its status does not show that. */
   readonly hangs: boolean;
+  load?: Load;
   /** For a VM: the programs that its agent has run, by pid. `at`: the start time. */
   readonly programs: Map<number, Ended & { readonly at: number }>;
 }

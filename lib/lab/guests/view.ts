@@ -1,6 +1,7 @@
 import { cpusOf } from './hardware.ts';
 import { parseConfig, parseProperties, sizeMiB } from './config.ts';
 import { KINDS, nameOf } from './kind.ts';
+import { loadFigures } from './load.ts';
 import { bootDisk } from './vm-disks.ts';
 import { crmState } from '../cluster/ha-service.ts';
 import { majorOf } from '../release.ts';
@@ -22,7 +23,7 @@ export interface GuestFigures {
   readonly netin: number;
   readonly netout: number;
   readonly diskread: 0;
-  readonly diskwrite: 0;
+  readonly diskwrite: number;
   readonly cores: number;
   readonly pid: number | undefined;
   readonly tags: string | undefined;
@@ -40,23 +41,26 @@ export function guestFigures(world: World, node: string, vmid: number): GuestFig
   const size = sizeMiB(root.get('size')) * MIB;
   const uptime = copy === undefined ? 0 : Math.floor((world.core.now() - copy.startedAt) / 1000);
   const running = copy !== undefined;
+  const cores =
+    Number(values.get('cores') ?? (kind === 'lxc' ? '2' : '1')) * Number(values.get('sockets') ?? '1');
+  const load = loadFigures(world, copy);
   return {
     status: running ? 'running' : 'stopped',
     name: nameOf(kind, vmid, values),
     vmid,
     uptime,
-    cpu: running ? 0.001 : 0,
+    cpu: running ? Math.max(load.cpu / cores, 0.001) : 0,
     // From its node's point of view, a VM uses all its configured memory.
     mem: (copy?.memoryMiB ?? 0) * MIB,
     maxmem: Number(values.get('memory') ?? '512') * MIB,
     // The node cannot see how much of its disk a VM uses.
     disk: running && kind === 'lxc' ? Math.round((copy.disk?.content.usedMiB ?? 0) * MIB) : 0,
     maxdisk: Math.floor(size),
-    netin: running ? 70 * uptime : 0,
+    netin: running ? 70 * uptime + load.network : 0,
     netout: running ? 516 : 0,
     diskread: 0,
-    diskwrite: 0,
-    cores: Number(values.get('cores') ?? (kind === 'lxc' ? '2' : '1')) * Number(values.get('sockets') ?? '1'),
+    diskwrite: load.disk,
+    cores,
     pid: copy?.pid,
     tags: values.get('tags'),
     lock: values.get('lock'),

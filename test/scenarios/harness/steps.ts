@@ -87,6 +87,19 @@ const sentences: readonly Sentence[] = [
   { pattern: /^unmaintain (\S+)$/, act: (s, node) => s.labs.of(node).maintain(node, 'disable') },
   { pattern: /^break (\S+)$/, act: (s, name) => s.labs.serving(name).breakService(name) },
   { pattern: /^fix (\S+)$/, act: (s, name) => s.labs.serving(name).mendService(name) },
+  {
+    pattern: /^(\S+) keeps its (cpu|disk|network) busy for (\w+)$/,
+    act: (s, name, what, time) =>
+      s.labs
+        .serving(name)
+        .addLoad(name, what === 'cpu' || what === 'disk' ? what : 'network', parseDuration(time)),
+    shown: true,
+  },
+  {
+    pattern: /^packets of (\S+) (dropped|delivered)$/,
+    act: (s, node, how) => s.labs.of(node).dropPackets(node, how === 'dropped'),
+    shown: true,
+  },
   { pattern: /^(fill|drain) (\S+?)(?: on (\S+))?$/, act: room, shown: true },
   { pattern: /^(unmount|mount) ([\w-]+)(?: (?:from|on) (\S+))?$/, act: reach },
   { pattern: /^server ([\w-]+) (.+)$/, act: (s, storage, how) => s.lab.storages.servers.set(storage, how) },
