@@ -8,6 +8,7 @@ import { closestMatch, InventoryError } from '../inventory/problems.ts';
 import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
 import type { ActContext } from '../act/operation/context.ts';
 import { SlotSignal } from '../act/operation/slot-signal.ts';
+import { withOneWitnessQuery } from '../observe/witness.ts';
 import { withGuestProbes } from '../observe/guest-probes.ts';
 import { createTimeoutCache } from '../observe/timeout-cache.ts';
 import { openOperations } from '../state/operations.ts';
@@ -200,7 +201,8 @@ export async function openSession(
     },
     end: () => screen.end(),
   };
-  const apis = await connectClusters(inventory, invocation, { lenient: options.lenient ?? false });
+  const clients = await connectClusters(inventory, invocation, { lenient: options.lenient ?? false });
+  const apis = withOneWitnessQuery(clients, inventory, { state, clock: runtime.clock });
   const silences = createTimeoutCache(runtime.clock, signal);
   for (const text of options.quiet === true ? [] : inventory.warnings)
     reporter.report({ kind: 'note', level: 'warn', container: null, text });

@@ -132,8 +132,15 @@ export interface PveReads {
   ): Promise<{ nodes: NodeResource[]; guests: GuestView[]; storages: StorageView[] }>;
   /** True if the node's API responds through the current endpoint. False on 595/596, or a refused or timed-out call. */
   nodeAnswers(node: string, options?: CallOptions): Promise<boolean>;
-  /** Has `node` connect to the API at `url`. Needs Sys.AccessNetwork. Rejects only when the signal aborts. */
-  reachFrom(node: string, url: string, options?: CallOptions): Promise<WitnessReport>;
+  /**
+   * Has `node` connect to the API at `url`. Needs Sys.AccessNetwork. Rejects only when the signal aborts. `isOpen`: the
+   * node may still be trying.
+   */
+  reachFrom(
+    node: string,
+    url: string,
+    options?: CallOptions,
+  ): Promise<WitnessReport & { readonly isOpen?: boolean }>;
   netstat(node: string, options?: CallOptions): Promise<number[]>;
   /** Facts about a possible target node: its bridges (those that the token may use), and its processor. */
   nodeFacts(

@@ -93,6 +93,7 @@ export function nodeMethods(
       const status = getCall(`checking whether ${node} responds`, node, path('nodes', node, 'status'));
       const ask = (call: Call, timeoutMs: number): Promise<unknown> =>
         send(rotation.current(), call, z.unknown(), { signal, timeoutMs });
+      let isOpen = false;
       try {
         try {
           await ask(query, REACH_MS);
@@ -101,14 +102,19 @@ export function nodeMethods(
           if (!(error instanceof RequestError) || error.login) throw error;
           const result = urlQueryResult(error.raw, url);
           if (result !== 'unclear') return { result, detail: plainText(error.raw.trim()) };
-          if (error.failure !== 'timeout' || error.outcome !== 'unknown') throw error;
+          isOpen = error.outcome === 'unknown' && error.status === undefined;
+          if (error.failure !== 'timeout' || !isOpen) throw error;
         }
         // The timeout says something about the other node only if this one still responds promptly.
-        await ask(status, UNRESPONSIVE_ENDPOINT_MS);
-        return { result: 'unreachable', detail: `no connection within ${REACH_MS / 1000} s` };
+        await ask(status, UNRESPONSIVE_ENDPOINT_MS).catch((error: unknown) => {
+          rethrowUnlessRequestFailed(error, signal);
+          // An idle connection may belong to the worker that the query has blocked.
+          return ask(status, UNRESPONSIVE_ENDPOINT_MS);
+        });
+        return { result: 'unreachable', detail: `no connection within ${REACH_MS / 1000} s`, isOpen };
       } catch (error) {
         rethrowUnlessRequestFailed(error, signal);
-        return { result: 'unclear', detail: messageOf(error) };
+        return { result: 'unclear', detail: messageOf(error), isOpen };
       }
     },
     async netstat(node, options) {
