@@ -2,6 +2,7 @@
 import { chooseBackup } from '../decide/backups/choose.ts';
 import { backupListProblem } from '../decide/backups/fresh-backup.ts';
 import { knownMacs } from '../decide/backups/identity.ts';
+import { clustersOf } from '../decide/copies/clusters-and-vmids.ts';
 import { copiesOf } from '../decide/copies/find-copies.ts';
 import type { Copy } from '../model/decision.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
@@ -70,10 +71,10 @@ async function listBackups(
 ): Promise<BackupView[]> {
   const { state, apis, signal } = input;
   // The target's cluster must have access to the same backup, and is the only one to query when the source's cluster
-  // does not respond.
+  // does not respond. The home node is a target even if `nodes` does not list it.
   const uses = subjects.flatMap((subject) => {
     const { guest, current } = subject;
-    const clusters = new Set([current?.cluster ?? guest.cluster, ...guest.nodes.map((t) => t.cluster)]);
+    const clusters = new Set([current?.cluster ?? guest.cluster, ...clustersOf(guest, undefined)]);
     const vmids = current === null ? [] : vmidsOf(current);
     return [...clusters].flatMap((cluster) =>
       backupStoragesIn(guest, cluster).map((storage) => ({ ...subject, cluster, storage, vmids })),
