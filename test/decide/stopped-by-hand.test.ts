@@ -51,6 +51,14 @@ function ended(type: PowerTask['type'], minutes: number, patch: Partial<PowerTas
 const seen = (w: World, minutes: number): World =>
   w.but(() => void (w.state.lastSeenOnline['home/pve1'] = NOW - minutes * MINUTE));
 const dead = (): World => world().dies('pve1');
+/** A `stopall` that a poll has seen begin. */
+const RUNNING_STOP = {
+  startedAt: NOW - 7 * MINUTE,
+  endedAt: null,
+  seenAt: NOW - 7 * MINUTE,
+  downAt: null,
+  backAt: null,
+};
 const HA = { sid: 'ct:101', group: null, comment: '' };
 
 const rows: readonly (readonly [string, Verdict['kind'] | 'grace', RegExp, World])[] = [
@@ -256,7 +264,37 @@ const rows: readonly (readonly [string, Verdict['kind'] | 'grace', RegExp, World
     /rebootGrace/,
     listed(dead(), task('stopall', -60)),
   ],
+  [
+    'the node hangs without its API, but is still in the cluster',
+    'grace',
+    /rebootGrace/,
+    seen(listed(dead(), task('stopall', 3), task('vzshutdown', 3)), 3).but(
+      (w) => void (w.node('pve1').online = true),
+    ),
+  ],
+  [
+    'the node went offline after a stopall of six minutes, during which the guest passed its checks',
+    'grace',
+    /rebootGrace/,
+    seen(listed(dead(), task('stopall', 1, { startedAt: NOW - 7 * MINUTE }), task('vzshutdown', 1)), 1)
+      .record('dns', { lastHealthyAt: NOW - 2 * MINUTE })
+      .but((w) => void (w.state.nodeStops['home/pve1'] = RUNNING_STOP)),
+  ],
   // The node responds, and is shutting down or booting.
+  [
+    'the stopall has been waiting for another guest for seven minutes',
+    'grace',
+    /rebootGrace/,
+    listed(ended('vzshutdown', 6), task('stopall', 0, { startedAt: NOW - 7 * MINUTE, endedAt: null })).but(
+      (w) => void (w.state.nodeStops['home/pve1'] = RUNNING_STOP),
+    ),
+  ],
+  [
+    'the stopall has just ended, and the inventory sets no grace period',
+    'grace',
+    /shut down or rebooted/,
+    listed(ended('vzshutdown', 1), task('stopall', 1)).entry('dns', { rebootGraceMs: 0 }),
+  ],
   [
     'the node is stopping its guests',
     'grace',

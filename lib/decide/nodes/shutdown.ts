@@ -3,6 +3,7 @@
  * (docs/proxmox.md, “Power”). These are not manual stops, and only give the guests the `rebootGrace`. Pure.
  */
 import { isTask } from '../../model/cluster/guest-kind.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { NodeStop, State } from '../../model/state/state.ts';
 import type { ClusterView, GuestDetail, PowerTask } from '../../model/cluster/observation.ts';
@@ -12,6 +13,8 @@ import type { ClusterView, GuestDetail, PowerTask } from '../../model/cluster/ob
  * were stopped (the GUI's bulk action uses the same task). Measured: 12 s with one container.
  */
 const GONE_WITHIN_MS = 180_000;
+/** A check is recorded as passed at the end of its poll, which may take this long. */
+const POLL_MS = 15_000;
 /** A `stopall` this close to a fence belongs to the fence, which may shut the node down. */
 const FENCE_MS = 120_000;
 
@@ -41,7 +44,9 @@ function nodeStop(state: ShutdownState, view: ClusterView, node: string, now: nu
   if (stop === null) return null;
   const seen = view.nodes.find((n) => n.name === node);
   const isOnline = seen?.apiAnswers === true;
-  const down = seen?.online === false && !isOnline && wentDownWithStop(stop, state.lastSeenOnline[place]);
+  // A node that hangs in its shutdown has stopped its API, but may stay in the cluster and respond to ping.
+  const isGone = !isOnline && (seen?.online === false || seen?.apiAnswers === false);
+  const down = isGone && (state.lastSeenOnline[place] ?? -Infinity) <= goneBy(stop);
   const downAt = stop.downAt ?? (down ? now : null);
   const started = tasks.some((t) => t.type === 'startall' && t.startedAt > stop.startedAt);
   const backAt = stop.backAt ?? (started || (downAt !== null && isOnline) ? now : null);
@@ -61,9 +66,14 @@ function stoppedAt({ endedAt, seenAt }: NodeStop): number {
   return Math.min(endedAt ?? seenAt, seenAt);
 }
 
-/** Whether an unreachable node went down with that stop, that is, was not seen long after it. */
-function wentDownWithStop(stop: NodeStop, lastSeen: number | undefined): boolean {
-  return lastSeen === undefined || lastSeen <= stoppedAt(stop) + GONE_WITHIN_MS;
+/** When the task ended, at the latest by this host's clock; Infinity: its end was not seen. It may take minutes. */
+function endOf({ startedAt, endedAt, seenAt }: NodeStop): number {
+  return endedAt === null ? Infinity : Math.min(endedAt, seenAt + endedAt - startedAt);
+}
+
+/** Until then, a node that still responds may be shutting down. */
+function goneBy(stop: NodeStop): number {
+  return endOf(stop) + GONE_WITHIN_MS;
 }
 
 export interface NodeStopInput {
@@ -89,16 +99,16 @@ export function rebootGraceUntil(input: NodeStopInput): number | null {
   const place = `${view.cluster}/${node}`;
   if (isOfFence(kept, place, stop)) return null;
   const at = stoppedAt(stop);
-  const until = at + guest.rebootGraceMs;
+  // However short the grace is, a bulk stop must not count as a failure before it can be told from a shutdown.
+  const isUndecided = stop.endedAt !== null && stop.downAt === null && stop.backAt === null;
+  const until = Math.max(at + guest.rebootGraceMs, isUndecided ? goneBy(stop) : 0);
   // A clock that was set back must not make the grace longer.
   if (now < at || now >= until) return null;
-  // A pair's node is seen going down only by a poll during its shutdown, in which a guest may still respond.
-  if (view.pair === undefined && lastHealthyAt !== null && lastHealthyAt > at) return null;
-  const seen = view.nodes.find((n) => n.name === node);
-  const applies =
-    seen?.apiAnswers === true
-      ? isStillRebooting(stop, detail, now)
-      : stop.backAt === null && wentDownWithStop(stop, kept.lastSeenOnline[place]);
+  // The guests stop one after another, so one may still pass its checks during the task.
+  if ((lastHealthyAt ?? -Infinity) >= Math.min(endOf(stop) + POLL_MS, stop.backAt ?? Infinity)) return null;
+  const applies = apiResponds(view, node)
+    ? isStillRebooting(stop, detail, now)
+    : stop.backAt === null && stop.downAt !== null;
   return applies ? until : null;
 }
 
@@ -125,23 +135,27 @@ export function wasShutDownManually(
 function isStillRebooting(stop: NodeStop, detail: GuestDetail | undefined, now: number): boolean {
   const at = stoppedAt(stop);
   const hasReturned = stop.backAt !== null;
-  if (detail?.status !== 'stopped') return hasReturned || stop.endedAt === null;
+  // The API may stop in the middle of a poll.
+  if (detail?.status == null) return hasReturned || now <= goneBy(stop);
+  if (detail.status !== 'stopped') return hasReturned || stop.endedAt === null;
   const { lastTask } = detail;
   const startedSince = lastTask !== null && !isStopTask(lastTask) && lastTask.endedAt > at;
   if (startedSince) return false;
-  return hasReturned || (lastTask !== null && isDuringStop(lastTask, stop) && now - at <= GONE_WITHIN_MS);
+  return hasReturned || (lastTask !== null && isDuringStop(lastTask, stop) && now <= goneBy(stop));
 }
 
 /**
  * Whether a guest was stopped by a shutdown of its node: the latest one, or an earlier one that was followed by a
- * `startall` before the next `stopall`.
+ * `startall` before the next `stopall`. A manual stop is remembered for good, so it is not assumed while the node may
+ * still go down.
  */
 export function stoppedWithNode(
   task: NonNullable<GuestDetail['lastTask']>,
   { kept, view, node, now }: Pick<NodeStopInput, 'kept' | 'view' | 'node' | 'now'>,
 ): boolean {
   const last = nodeStop(kept, view, node, now);
-  if (last !== null && isDuringStop(task, last)) return last.downAt !== null || last.backAt !== null;
+  if (last !== null && isDuringStop(task, last))
+    return last.downAt !== null || last.backAt !== null || now <= goneBy(last);
   const tasks = (view.powerTasks ?? []).filter((t) => t.node === node).toSorted(byStart);
   const index = tasks.findIndex((t) => t.type === 'stopall' && isDuringStop(task, t));
   const next = tasks.slice(index + 1).find((t) => t.type === 'stopall' || t.type === 'startall');
