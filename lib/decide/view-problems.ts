@@ -11,6 +11,8 @@ const POWER_ON_ADVICE = 'power on the nodes that do not respond, or check their 
 /** A two-node cluster can continue without the failed node. Conditions apply, so this refers to the runbook. */
 const TWO_NODE_ADVICE = '. If the other node has failed permanently, see docs/two-nodes.md';
 
+const REBOOT_MS = 600_000;
+
 /** `sight`: a cluster is wholly or partly unreachable; `fault`: ProxWarden itself has failed at something. */
 export interface PollProblem {
   readonly kind: 'sight' | 'fault';
@@ -19,6 +21,8 @@ export interface PollProblem {
   readonly cluster?: string;
   /** The guest whose operation is waiting, so that the problem belongs in that guest's alert. */
   readonly container?: string;
+  /** The cluster has lost quorum, so no guest can be recovered. This host's own network is not the cause. */
+  readonly urgent?: true;
   /** The operator's first step. */
   readonly next?: string;
 }
@@ -32,7 +36,9 @@ export function problemText({ text, next }: PollProblem): string {
   return next === undefined ? text : `${text} → ${next}`;
 }
 
-type VisibilityInput = ClusterDownInput & { readonly state: Pick<State, 'clusters' | 'silent'> };
+type VisibilityInput = ClusterDownInput & {
+  readonly state: Pick<State, 'clusters' | 'silent' | 'maintenance' | 'nodeStops'>;
+};
 
 /** Whether any incomplete view has a problem to report. */
 export function hasViewProblems(observation: Observation): boolean {
@@ -49,15 +55,39 @@ export function visibilityProblems(known: VisibilityInput, decisions: readonly D
     const clusterDown = clusterDownAlert(known, view);
     const order = bootOrder(known.state, view);
     const next = clusterDown === null ? nextStep(known, view, order) : (order?.text ?? clusterDown.next);
+    const isUrgent = (clusterDown !== null || reportsNoQuorum(view, decisions)) && !isExpected(known, view);
     return (clusterDown === null ? view.problems : [clusterDown.text]).map(
       (text, index, all): PollProblem => ({
         kind: 'sight',
         cluster: view.cluster,
         text: withClusterPrefix(view, text),
+        ...(isUrgent ? { urgent: true } : {}),
         ...(index === all.length - 1 && next !== null ? { next } : {}),
       }),
     );
   });
+}
+
+/** Whether the cluster's own nodes report that. The guests of a failed one of two nodes have their own alerts. */
+function reportsNoQuorum(
+  { cluster, endpoints, leftAlone }: ClusterView,
+  decisions: readonly Decision[],
+): boolean {
+  if (decisions.some(({ current }) => current?.cluster === cluster && current.node === leftAlone?.other))
+    return false;
+  const responding = endpoints.filter(({ ok }) => ok);
+  return responding.length > 0 && responding.every(({ quorate }) => !quorate);
+}
+
+/** Whether an operator is working on the cluster. Each reboot of one of two nodes takes the quorum away. */
+function isExpected({ state }: VisibilityInput, { cluster, at }: ClusterView): boolean {
+  const isHere = (place: string): boolean => place.startsWith(`${cluster}/`);
+  return (
+    Object.keys(state.maintenance).some(isHere) ||
+    Object.entries(state.nodeStops).some(
+      ([place, { seenAt, backAt }]) => isHere(place) && backAt === null && Math.abs(at - seenAt) < REBOOT_MS,
+    )
+  );
 }
 
 /** The advice for a cluster without quorum in which some nodes have power; null: power is not the problem. */

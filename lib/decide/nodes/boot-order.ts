@@ -15,8 +15,8 @@ export interface BootOrder {
 }
 
 /**
- * Null: the order does not matter, since there is quorum, no node missed a failover, or only nodes with current configs
- * are up.
+ * Null: the order does not matter, since there is quorum, no node missed a failover, or a node with current configs is
+ * up, which passes them to any node that joins it.
  */
 export function bootOrder(
   state: Pick<State, 'clusters' | 'containers' | 'lastSeenOnline' | 'silent'>,
@@ -35,8 +35,7 @@ export function bootOrder(
   const up = poweredNodes(state, view);
   const isUp = (node: string): boolean => up.includes(`${cluster}/${node}`);
   const waiting = outdated.filter(isUp);
-  if (outdated.length === 0 || others.length === 0 || (waiting.length === 0 && others.some(isUp)))
-    return null;
+  if (outdated.length === 0 || others.length === 0 || others.some(isUp)) return null;
   // A node that does not respond may be booting.
   const first =
     waiting.length === 0 ? `keep ${listed(outdated)} powered off` : `power off ${listed(waiting)} first`;

@@ -22,6 +22,8 @@ import { INTERNAL } from '../../model/internal.ts';
 
 /** Brief network problems resolve on their own, so they are reported only after this time. */
 const ALERT_DELAY_MS = 600_000;
+/** A switch restarts within this time, and a run per minute alerts in its second poll. */
+const QUORUM_ALERT_DELAY_MS = 45_000;
 /** How long a guest's move may wait for another backup before an alert is sent. */
 const BUSY_ALERT_DELAY_MS = 300_000;
 const DAY_MS = 86_400_000;
@@ -199,7 +201,7 @@ function visibilityAlerts({ state, problems: all, decisions, observation }: RunR
           title,
           text: texts.join('; '),
           ...(next === undefined ? {} : { next }),
-          delayMs: ALERT_DELAY_MS,
+          delayMs: problems.some(({ urgent }) => urgent === true) ? QUORUM_ALERT_DELAY_MS : ALERT_DELAY_MS,
         },
       ];
 }
