@@ -5,6 +5,9 @@ import type { ProtectedGuest } from '../model/inventory/inventory.ts';
 import { formatDuration } from '../util/units.ts';
 import { graceLeftMs, hasJustStarted } from './health/grace.ts';
 import { startGraceLeftMs, usualStartMs } from './health/start-times.ts';
+import { busyGraceLeftMs } from './health/activity.ts';
+import { unprovenFailureOf } from './health/unproven-checks.ts';
+import { detailOfCopy } from '../model/cluster/guest-lookup.ts';
 import { freshOffReading } from './proof/evidence.ts';
 import { inventoryGate, maintenanceGate, pauseGate, type SuspensionInput } from './suspensions.ts';
 import { automaticGates, safetyGates } from './gates.ts';
@@ -60,7 +63,8 @@ export function allAutomaticGates(guestCase: GuestCase): Gate[] {
  * Waits for a guest that has reached its failure threshold but may still recover. Null: the grace period is over, or a
  * fence reports that the node is off, so it cannot recover.
  */
-export function graceGate({ inventory, guest, copies, record, observation, now }: GuestCase): Gate | null {
+export function graceGate(guestCase: GuestCase): Gate | null {
+  const { inventory, guest, copies, record, observation, now } = guestCase;
   const { current } = copies;
   const what = current === null ? 'the guest' : guestLabel(current);
   const flip = `wait, or run \`proxwarden failover ${guest.name}\``;
@@ -73,7 +77,7 @@ export function graceGate({ inventory, guest, copies, record, observation, now }
       flip,
     );
   const leftMs = graceLeftMs(guest, record.streak, now);
-  if (leftMs === 0) return null;
+  if (leftMs === 0) return busyGate(guestCase, flip);
   const isSilent = record.streak?.kind === 'silent';
   const view = current === null ? undefined : observation.clusters[current.cluster];
   if (isSilent && view !== undefined && freshOffReading(view, current?.node ?? '', now) !== null) return null;
@@ -82,6 +86,34 @@ export function graceGate({ inventory, guest, copies, record, observation, now }
   const advice =
     isSilent && current !== null ? `wait, or run \`${failoverNodeCommand(inventory, current)}\`` : flip;
   return waitGate('grace', `${who} has ${left} left to recover (${key})`, advice);
+}
+
+/** Waits for a running guest that is busy. The cluster's list keeps showing the last load of one that is not running. */
+function busyGate(
+  { guest, copies: { current }, record, observation, now }: GuestCase,
+  flip: string,
+): Gate | null {
+  const detail = current === null ? undefined : detailOfCopy(observation, current);
+  const leftMs = busyGraceLeftMs(guest, record, now);
+  if (detail?.status !== 'running' || detail.standstill !== undefined || leftMs === 0) return null;
+  const left = formatDuration(Math.ceil(leftMs / 1000) * 1000);
+  return waitGate(
+    'grace',
+    `${guestLabel(detail)} is busy and may be installing an update; it has up to ${left} left (rebootGrace)`,
+    flip,
+  );
+}
+
+/** Blocks a restart and a move of a running guest if only checks fail that have never passed. */
+export function unprovenCheckGate({ guest, copies, record, observation }: GuestCase): Gate | null {
+  const failed = unprovenFailureOf(guest, copies.current, record, observation);
+  return failed === null
+    ? null
+    : fail(
+        'answers',
+        `${guest.name} is not restarted or moved for a check that has never passed (${failed.probe}: ${failed.reason})`,
+        `correct the check, or fix the service or the firewall, then run \`proxwarden check ${guest.name}\``,
+      );
 }
 
 /** The gate for unreachable clusters that may contain a newer copy. Even a start in place would then run two copies. */
@@ -119,6 +151,12 @@ export function respondingGuestGate(guestCase: GuestCase): Gate | null {
         'answers',
         `${name} responds, but a check that depends on another system fails (${failure}), and a failover would not fix that`,
         `fix that system, ${override}`,
+      );
+    case 'filtered':
+      return fail(
+        'answers',
+        `${name} is running with the checked address, but nothing responds there (${failure}), so a firewall or route is the likely cause, and would apply on any node`,
+        `check the firewall and the route from the ProxWarden host, ${override}`,
       );
     case 'address':
       return fail(

@@ -6,7 +6,7 @@ import type { ProtectedGuest, Inventory, Target } from '../model/inventory/inven
 import { once } from '../util/once.ts';
 import { failureCount } from '../util/text.ts';
 import { emptyGuestState, type State } from '../model/state/state.ts';
-import { startAfterBootReason } from './health/after-boot.ts';
+import { startAfterBootReason, startAfterLostConfigReason } from './health/after-boot.ts';
 import { fenceMaintenanceGate, maintenanceGate } from './suspensions.ts';
 import { safetyGates } from './gates.ts';
 import { blockingGate, fail, stopAt } from './gate.ts';
@@ -25,6 +25,7 @@ import {
   hiddenClusterGates,
   modeGate,
   allAutomaticGates,
+  unprovenCheckGate,
 } from './automatic-gates.ts';
 import { decideWithReusableCopy } from './reuse-copy.ts';
 import { decideInPlace, fallbackStartReason } from './in-place.ts';
@@ -162,11 +163,16 @@ function decideCurrent(guestCase: GuestCase): Decision {
   }
   switch (verdict.kind) {
     case 'healthy':
-      return moveAfterOutages(guestCase) ?? noActionDecision(guestCase, 'none', verdict.reason);
+      // If the current copy is stopped, the checks have reached an older one, which this run stops.
+      return (
+        (record.configLostAt === undefined ? null : startAtOnce(guestCase)) ??
+        moveAfterOutages(guestCase) ??
+        noActionDecision(guestCase, 'none', verdict.reason)
+      );
     case 'stopped-by-hand':
       return verdict.until === undefined
         ? noActionDecision(guestCase, 'none', `${verdict.reason}; no action is taken`)
-        : (startAfterBoot(guestCase) ?? noActionDecision(guestCase, 'wait', verdict.reason));
+        : (startAtOnce(guestCase) ?? noActionDecision(guestCase, 'wait', verdict.reason));
     case 'inconclusive':
       return noActionDecision(guestCase, 'wait', verdict.reason);
     case 'unhealthy':
@@ -181,8 +187,8 @@ function decideCurrent(guestCase: GuestCase): Decision {
       ),
       gates: [suspensions.maintenance],
     };
-  const booted = startAfterBoot(guestCase);
-  if (booted !== null) return booted;
+  const atOnce = startAtOnce(guestCase);
+  if (atOnce !== null) return atOnce;
   if (record.failures < guest.failureThreshold)
     return noActionDecision(
       guestCase,
@@ -197,6 +203,8 @@ function decideCurrent(guestCase: GuestCase): Decision {
       'none',
       `down (${verdict.reason}), but mode: observe allows no action`,
     );
+  const unproven = unprovenCheckGate(guestCase);
+  if (unproven !== null) return blocked(guestCase, [unproven], unproven);
   const gates = allAutomaticGates(guestCase);
   const mayStart = gates.every((gate) => gate.ok || ruleOf(gate).allowsStartInPlace === true);
   const why = mayStart ? fallbackStartReason(guestCase) : null;
@@ -229,16 +237,12 @@ function laterObstacles(guestCase: GuestCase): Gate[] {
 }
 
 /**
- * Starts a guest after its node has booted, in place of PVE's autostart, if the inventory delegates that to ProxWarden.
- * Nothing is moved, so the failure threshold does not apply.
+ * Starts a guest that nothing else will start: after a boot, if the inventory leaves that to ProxWarden, and once its
+ * lost config is back. Nothing is moved, so neither the failure threshold nor a grace period applies.
  */
-function startAfterBoot(guestCase: GuestCase): Decision | null {
-  const why = startAfterBootReason(
-    guestCase.guest,
-    guestCase.copies.current,
-    guestCase.record,
-    guestCase.observation,
-  );
+function startAtOnce(guestCase: GuestCase): Decision | null {
+  const facts = [guestCase.guest, guestCase.copies.current, guestCase.record, guestCase.observation] as const;
+  const why = startAfterBootReason(...facts) ?? startAfterLostConfigReason(...facts);
   if (why === null) return null;
   const gates = allAutomaticGates(guestCase).filter((gate) => ruleOf(gate).allowsStartAfterBoot !== true);
   // A failed gate is reported later, when the failure threshold is reached.

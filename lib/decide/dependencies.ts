@@ -135,6 +135,8 @@ function hasJustRecovered({ verdict, streak }: GuestState, since: number, now: n
 
 /** Whether the guest is not healthy, for any reason, or has only just started to pass its checks. */
 function isUnavailable(record: GuestState | undefined): boolean {
+  // Waiting for a check that has never passed might never end.
+  if (record?.streak?.unproven === true) return false;
   const verdict = record?.verdict ?? null;
   return verdict !== null && (verdict.kind !== 'healthy' || record?.down === true);
 }

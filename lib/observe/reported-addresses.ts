@@ -1,6 +1,6 @@
-/** Reads the addresses of running guests that no check reaches: they may only have a new address. */
+/** Reads the addresses of running guests that no check reaches: they may have a new address, or be filtered. */
 import type { Assessment } from '../decide/decision-input.ts';
-import { unreachedAddresses } from '../decide/health/futile-move.ts';
+import { silentAddresses, unreachedAddresses } from '../decide/health/futile-move.ts';
 import { detailOfCopy } from '../model/cluster/guest-lookup.ts';
 import type { Observation } from '../model/cluster/observation.ts';
 import { rethrowUnlessRequestFailed } from '../util/errors.ts';
@@ -22,8 +22,9 @@ export async function addReportedAddresses(
       // A backup freezes the guest's agent.
       if (detail.lock !== null) return;
       const { node, vmid, type = 'lxc', macs, ips, config } = detail;
-      const unreached = unreachedAddresses(guest, observation.probes[guest.name] ?? []);
-      if (unreached.every(({ address }) => ips.includes(address)) || config.vm?.agent === false) return;
+      const probes = observation.probes[guest.name] ?? [];
+      const isKnown = unreachedAddresses(guest, probes).every(({ address }) => ips.includes(address));
+      if ((isKnown && silentAddresses(guest, probes).length === 0) || config.vm?.agent === false) return;
       try {
         const options = { signal, timeoutMs: AGENT_TIMEOUT_MS };
         detail.reportedIps = await api.survey.addresses(node, { vmid, type, macs }, options);

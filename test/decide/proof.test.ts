@@ -12,7 +12,9 @@ import {
 } from '../../lib/decide/proof/proof.ts';
 import type { ProbeResult } from '../../lib/model/cluster/observation.ts';
 import type { Proof, ProofLevel } from '../../lib/model/decision.ts';
-import { HOUR, NOW, probeOf } from './parts.ts';
+import { recordFenceVerified } from '../../lib/decide/nodes/verified-fences.ts';
+import { HTTP_FENCE } from './node-parts.ts';
+import { HOUR, identityOf, NOW, probeOf } from './parts.ts';
 import { world, World, type World as Worldly } from './world.ts';
 import type { WitnessReport } from '../../lib/model/cluster/pair.ts';
 import { fail, waitGate } from '../../lib/decide/gate.ts';
@@ -33,6 +35,11 @@ const dead = (): World => world().dies('pve1');
 const fenced = (): World => dead().reads('pve1', 'off');
 /** The guest's node is reported offline, but `web` (102) on the same node responds. */
 const neighbour = (): World => world().has({ name: 'web', vmid: 102 }).dies('pve1').answers('web', 'ok');
+/** The guest's config has another address than the one that responds to its check. */
+const proxied = (): World =>
+  dead()
+    .answers('dns', 'ok')
+    .record('dns', { identity: { ...identityOf(), ips: ['10.0.0.54'] } });
 /** pve3 has lost pve2, or never knew it. */
 const split = (w: World): World =>
   w.but(() => void Object.assign(w.view.endpoints[2] ?? {}, { online: ['pve3'] }));
@@ -230,6 +237,19 @@ const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
     /its guest web responds/,
     neighbour().reads('pve1', 'off'),
   ],
+  [
+    'another guest on the node responds, and a rehearsed fence reports off',
+    3,
+    /fence reports power off/,
+    neighbour()
+      .reads('pve1', 'off')
+      .but((w) => {
+        w.fences['pve1'] = [HTTP_FENCE];
+        recordFenceVerified(w.state, 'home/pve1', HTTP_FENCE, NOW - HOUR);
+      }),
+  ],
+  ['an address responds that is checked for the guest, but is not its own', 0, /gets a response/, proxied()],
+  ['such an address responds, and the fence reports off', 3, /power off/, proxied().reads('pve1', 'off')],
   [
     'another guest on the node responds, and an operator has confirmed it off',
     3,

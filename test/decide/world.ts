@@ -17,6 +17,7 @@ import { HTTP_FENCE, nodeOf, storagesOf } from './node-parts.ts';
 import {
   backupOf,
   containerOf,
+  HOUR,
   deepFreeze,
   detailOf,
   guestOf,
@@ -94,7 +95,8 @@ export class World {
     if (on !== null) {
       this.runs(on, vmid);
       this.observation.backups.push(backupOf({ vmid }));
-      this.record(name, { identity: { ...identityOf(), vmid }, current: copyOf({ node: on, vmid }) });
+      const current = copyOf({ node: on, vmid });
+      this.record(name, { identity: { ...identityOf(), vmid }, current, lastHealthyAt: NOW - HOUR });
     }
     return this;
   }

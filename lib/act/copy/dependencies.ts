@@ -9,7 +9,8 @@ import type { StepRecord } from '../../model/operation.ts';
 import { listed } from '../../util/text.ts';
 import { formatDuration } from '../../util/units.ts';
 import { waitingFor } from '../../util/waits.ts';
-import { probeOnce } from './verify.ts';
+import { unprovenFailure } from '../../decide/health/unproven-checks.ts';
+import { probeOnce, readStatus } from './verify.ts';
 import { holdsQueuePosition } from '../operation/restore-slot.ts';
 import { runStep, type OperationContext } from '../operation/steps.ts';
 
@@ -73,8 +74,16 @@ async function unavailableDependencies(context: OperationContext): Promise<strin
   const dependencies = dependenciesOf(guest, inventory.guests).filter(
     ({ name }) => (records[name]?.stoppedByHand ?? null) === null,
   );
-  const passing = await Promise.all(
-    dependencies.map(async (other) => probesPass(other, await probeOnce({ ...context, guest: other }))),
-  );
-  return dependencies.flatMap(({ name }, index) => (passing[index] === true ? [] : [name]));
+  const areUp = await Promise.all(dependencies.map((other) => isUp({ ...context, guest: other })));
+  return dependencies.flatMap(({ name }, index) => (areUp[index] === true ? [] : [name]));
+}
+
+/** A check that has never passed would delay the start to the limit, so then it is enough that the guest runs. */
+async function isUp(context: OperationContext): Promise<boolean> {
+  const { guest, state } = context;
+  const probes = await probeOnce(context);
+  if (probesPass(guest, probes)) return true;
+  const record = state.read().containers[guest.name];
+  if (record?.current == null || unprovenFailure(guest, record, probes) === null) return false;
+  return (await readStatus(context, record.current))?.status === 'running';
 }

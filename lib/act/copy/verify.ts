@@ -2,8 +2,9 @@
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { anyServiceResponse } from '../../decide/health/responses.ts';
 import { usualStartMs } from '../../decide/health/start-times.ts';
+import { unprovenFailure } from '../../decide/health/unproven-checks.ts';
 import { probesFail, probesPass } from '../../decide/health/verdict.ts';
-import type { ProbeResult } from '../../model/cluster/observation.ts';
+import type { GuestDetail, ProbeResult } from '../../model/cluster/observation.ts';
 import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../model/inventory/status-only-check.ts';
 import { FailedError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { probeAll } from '../../observe/probe-pool.ts';
@@ -13,7 +14,7 @@ import type { AttemptCopy } from './restore-once.ts';
 import { estimatorFromJournals } from '../operation/journals.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { UnexpectedResponseError } from '../operation/outcome.ts';
-import type { StepNote } from '../../model/step-note.ts';
+import { warning, type StepNote } from '../../model/step-note.ts';
 import { markVerified } from '../../model/phase.ts';
 
 const VERIFY_EVERY_MS = 1_000;
@@ -66,6 +67,13 @@ export async function verifyCopy(
           result: probes.some((p) => p.ok) ? 'warning' : 'only-runs',
         };
       }
+      const unproven = unprovenFailure(guest, context.state.read().containers[op.container], probes);
+      if (detail?.status === 'running' && detail.standstill === undefined && unproven !== null) {
+        markVerified(op, now);
+        return warning(
+          `${guestLabel(copy)} is running on ${copy.node}, and fails only a check that has never passed (${unproven.probe}: ${unproven.reason})`,
+        );
+      }
       if (detail?.status === 'running' && anyServiceResponse(guest, probes) !== null)
         throw new UnexpectedResponseError(
           `${guestLabel(copy)} is running on ${copy.node}, but its checks get an unexpected response${bad === undefined ? '' : ` (${bad.probe}: ${bad.reason})`}`,
@@ -90,7 +98,10 @@ export async function verifyCopy(
 }
 
 /** The copy as its node reports it; undefined if the node does not respond, which proves nothing about the copy yet. */
-async function readStatus({ apis, signal }: OperationContext, copy: AttemptCopy) {
+export async function readStatus(
+  { apis, signal }: OperationContext,
+  copy: AttemptCopy,
+): Promise<GuestDetail | undefined> {
   try {
     return await apis.get(copy.cluster)?.guestDetail(copy.node, copy.vmid, { signal });
   } catch (error) {

@@ -2,6 +2,7 @@
  * Delays the hard stop of a busy VM. It may be installing updates or checking its disks, and a hard stop would damage
  * it. In that state it neither serves clients nor responds to a shutdown request.
  */
+import { BUSY_BYTES_PER_SECOND } from '../../decide/health/activity.ts';
 import { probesPass } from '../../decide/health/verdict.ts';
 import { FailedError } from '../../util/errors.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
@@ -10,8 +11,6 @@ import { formatDuration } from '../../util/units.ts';
 import { probeOnce } from '../copy/verify.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 
-/** Bytes per second. An idle system reads and writes less. */
-const BUSY_BYTES_PER_SECOND = 500_000;
 const POLL_INTERVAL_MS = 30_000;
 
 /**
@@ -26,10 +25,12 @@ export async function waitUntilVmIdle(
   const { guest, op, runtime, signal, reporter } = context;
   const { node, vmid } = before;
   const api = await quorateApi(context, cluster);
+  // The time for which the restart has already waited for this guest counts too.
+  const since = context.state.read().containers[op.container]?.activity?.busy?.since ?? before.readAt;
   for (let last = before; ;) {
     const now = await api.guestDetail(node, vmid, { signal });
     const rate = ((now.diskBytes ?? 0) - (last.diskBytes ?? 0)) / Math.max(now.readAt - last.readAt, 1);
-    if (rate * 1000 < BUSY_BYTES_PER_SECOND || now.readAt - before.readAt >= guest.rebootGraceMs) return;
+    if (rate * 1000 < BUSY_BYTES_PER_SECOND || now.readAt - since >= guest.rebootGraceMs) return;
     if (probesPass(guest, await probeOnce(context)))
       throw new FailedError(
         `${guestLabel(now)} on ${node} passes its checks again, so it was not powered off`,

@@ -14,7 +14,7 @@ import { dropDeletedAttempts, cacheStoppedCopies, cacheRunningCopy } from '../or
 
 /** Returns a guest's record with what the observation shows of its copies. An outdated view erases nothing. */
 export function cacheCopyFacts(
-  { savedConfig: _saved, ...before }: GuestState,
+  { savedConfig: _saved, configLostAt, ...before }: GuestState,
   assessment: Assessment,
   observation: Observation,
   store: Pick<StateStore, 'local'>,
@@ -25,15 +25,22 @@ export function cacheCopyFacts(
     const saved = savedConfig(store, guest.name, outdated.copy.epoch);
     // A saved config is restored with onboot=0.
     const onbootOwed = before.onbootOwed || before.identity?.onboot === true;
-    return { ...before, onbootOwed, ...(saved === undefined ? {} : { savedConfig: saved }) };
+    const lost = outdated.cause === 'lost' ? { configLostAt: observation.at } : {};
+    return { ...before, onbootOwed, ...lost, ...(saved === undefined ? {} : { savedConfig: saved }) };
   }
   const { onbootBefore: _, ...record } = dropDeletedAttempts(
     withCurrentCopyFacts(before, assessment, observation),
     observation,
   );
   const onbootBefore = onbootBeforeOf(before, assessment, observation);
+  const { current } = copies;
+  const awaitsStart =
+    current !== null &&
+    current.epoch === before.current?.epoch &&
+    detailOfCopy(observation, current)?.status !== 'running';
   return {
     ...record,
+    ...(configLostAt !== undefined && awaitsStart ? { configLostAt } : {}),
     ...(onbootBefore === undefined ? {} : { onbootBefore }),
     onbootOff: cacheOnboot(record, assessment, observation),
     resting: cacheStoppedCopies(record, assessment, observation),

@@ -12,6 +12,8 @@ import { updateOutages } from '../../decide/health/outages.ts';
 import { appendRunTime } from '../../decide/health/poll-rate.ts';
 import { hasConnectivity } from '../../decide/health/connectivity.ts';
 import { runningSince, updateStartHistory } from '../../decide/health/start-times.ts';
+import { updateActivity } from '../../decide/health/activity.ts';
+import { passedChecks, unprovenFailureOf } from '../../decide/health/unproven-checks.ts';
 import { hasFailedDependency } from '../../decide/dependencies.ts';
 import { updateWatchdogs } from '../../decide/nodes/watchdog.ts';
 import { copyName } from '../../decide/copies/names.ts';
@@ -64,6 +66,7 @@ export async function applyObservation(
         observation,
         state,
       );
+      record.passed = passedChecks(guest, record, observation.probes[guest.name] ?? []);
       if (!count) {
         s.containers[guest.name] = record;
         continue;
@@ -73,6 +76,7 @@ export async function applyObservation(
       const countContext = {
         held: maintenanceGate(at) !== null,
         failing: failureKind(observation, current),
+        unproven: unprovenFailureOf(guest, current, record, observation) !== null,
         runs: s.recentRuns,
       };
       record.starts = updateStartHistory(record, {
@@ -84,6 +88,7 @@ export async function applyObservation(
       // A planned move is not an outage. Its failures still count, because they explain those of dependent guests.
       const isMoving = moving?.has(guest.name) === true;
       if (isMoving && !record.down) Object.assign(counted, { down: false, downSince: null });
+      counted.activity = updateActivity(counted, current, observation, now);
       const outages = updateOutages(s.containers[guest.name] ?? record, counted, {
         guest,
         observation,

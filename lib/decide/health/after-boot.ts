@@ -1,8 +1,6 @@
-/**
- * The start that PVE's autostart would make, where the inventory leaves it to ProxWarden (autostart: proxwarden). Pure.
- */
+/** Recognises stopped guests that only ProxWarden will start, so that waiting for them is pointless. Pure. */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import { detailOf } from '../../model/cluster/guest-lookup.ts';
+import { detailOf, detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
@@ -30,5 +28,20 @@ export function startAfterBootReason(
   const used = Math.max(detail.lastTask?.endedAt ?? 0, record.lastHealthyAt ?? 0);
   return used < bootedAt && detail.starting === undefined
     ? `start ${guestLabel(current)} on ${current.node} because the node has booted (autostart: proxwarden)`
+    : null;
+}
+
+/** The same for a current copy whose lost config has been put back, with onboot=0. That is tried once. */
+export function startAfterLostConfigReason(
+  { mode }: ProtectedGuest,
+  current: Copy | null,
+  { configLostAt, restartedAt }: Pick<GuestState, 'configLostAt' | 'restartedAt'>,
+  observation: Observation,
+): string | null {
+  if (mode !== 'protect' || current === null || configLostAt === undefined) return null;
+  const detail = detailOfCopy(observation, current);
+  if (detail?.status !== 'stopped' || detail.starting !== undefined) return null;
+  return (restartedAt ?? 0) < configLostAt
+    ? `start ${guestLabel(current)} on ${current.node} because its lost config is back`
     : null;
 }

@@ -15,6 +15,8 @@ interface CountContext {
   readonly held?: boolean;
   /** The kind of failure. Default: the guest runs but fails its checks. */
   readonly failing?: Streak['kind'];
+  /** The guest runs, and only checks fail that have never passed. */
+  readonly unproven?: boolean;
   /** The times of the latest runs, excluding this one (epoch ms, see poll-rate.ts). */
   readonly runs?: readonly number[];
 }
@@ -25,12 +27,13 @@ interface CountContext {
  * exceeds both three intervals and three times the usual time between runs (poll-rate.ts).
  */
 export function updateCounts(
-  previous: GuestState,
+  record: GuestState,
   verdict: Verdict,
   guest: ProtectedGuest,
   now: number,
-  { held = false, failing = 'failing', runs = [] }: CountContext = {},
+  { held = false, failing = 'failing', unproven = false, runs = [] }: CountContext = {},
 ): GuestState {
+  const previous = verdict.kind === 'unhealthy' ? withoutOtherFailures(record, unproven) : record;
   const lastsMs = countLifetimeMs(guest, runs);
   const follows = (at: number | null): boolean =>
     at !== null && now - at >= -MAX_CLOCK_SKEW_MS && now - at <= lastsMs;
@@ -47,7 +50,19 @@ export function updateCounts(
   const streak = nextStreak(base, kind, now);
   return kind === 'healthy'
     ? countSuccess(base, guest, recoveryStreak(previous, streak), now)
-    : countFailure(base, guest, streak, now);
+    : countFailure(base, guest, unproven ? { ...streak, unproven } : streak, now);
+}
+
+/**
+ * Counts the failures of unproven checks apart from real ones. They may have lasted for weeks, and must not use up the
+ * threshold and the grace period of a crash or a node failure.
+ */
+function withoutOtherFailures(record: GuestState, unproven: boolean): GuestState {
+  const { streak, ...rest } = record;
+  if (streak === undefined || streak.kind === 'healthy' || (streak.unproven === true) === unproven)
+    return record;
+  const outage = unproven ? {} : { down: false, downSince: null, firstFailureAt: null };
+  return { ...resetCounts(rest), ...outage, countedAt: null };
 }
 
 /** Records when the outage ended: at the first passed check, which may have come right after a copy's start. */
@@ -106,6 +121,8 @@ function countFailure(base: GuestState, guest: ProtectedGuest, streak: Streak, n
     streak,
     down,
     downSince: down ? (base.downSince ?? base.firstFailureAt) : null,
+    // The guest has stayed up, which is all the recovery that can be seen. Its next crash gets a start again.
+    ...(isDown && streak.unproven === true ? { restartedAt: null, undone: null } : {}),
   };
 }
 

@@ -2,35 +2,76 @@
  * Recognises failures that would follow a guest to any node. Such a guest is restarted once at most and not moved, and
  * an operator is alerted. Pure.
  */
-import { isIP } from 'node:net';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation, ProbeResult } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { probeHost } from '../../model/inventory/probe.ts';
-import { isSameSubnet } from '../../util/address.ts';
+import { isLoopback, isSameSubnet } from '../../util/address.ts';
 import { externalFailure } from './external-failure.ts';
+import { addressOf } from './foreign-responses.ts';
 import { unexpectedResponse } from './responses.ts';
 
 type Checked = Pick<ProtectedGuest, 'name' | 'checks'>;
+type Context = Parameters<typeof externalFailure>[2] & { readonly observation: Observation };
+
+interface AddressedProbe {
+  readonly probe: ProbeResult;
+  readonly address: string;
+}
 
 export type FutileMove = { readonly probe: ProbeResult } & (
-  | { readonly cause: 'response' | 'external' }
+  | { readonly cause: 'response' | 'external' | 'filtered' }
   | { readonly cause: 'address'; readonly checked: string; readonly actual: readonly string[] }
 );
 
 /** Why another node would not make the checks pass; null: it might. */
-export function whyMoveIsFutile(
-  guest: Checked,
-  current: Copy,
-  context: Parameters<typeof externalFailure>[2] & { readonly observation: Observation },
-): FutileMove | null {
+export function whyMoveIsFutile(guest: Checked, current: Copy, context: Context): FutileMove | null {
   const probes = context.observation.probes[guest.name] ?? [];
   const unexpected = unexpectedResponse(probes);
   if (unexpected !== null) return { cause: 'response', probe: unexpected };
   const external = externalFailure(guest, probes, context);
   if (external !== null) return { cause: 'external', probe: external };
-  return changedAddress(guest, probes, detailOfCopy(context.observation, current)?.reportedIps ?? []);
+  const reported = detailOfCopy(context.observation, current)?.reportedIps ?? [];
+  const silent = silentAddresses(guest, probes).find(({ address }) => reported.includes(address));
+  if (silent !== undefined && !isReachableOnlyElsewhere(silent.address, current, context))
+    return { cause: 'filtered', probe: silent.probe };
+  return changedAddress(guest, probes, reported);
+}
+
+/**
+ * The checks that a kernel would respond to even if its service is down, provided that no check gets any response. If
+ * the guest has their address, the network is at fault. A hung DNS server is silent too, and so is a closed port of
+ * this host.
+ */
+export function silentAddresses(guest: Checked, probes: readonly ProbeResult[]): AddressedProbe[] {
+  const unreached = unreachedAddresses(guest, probes);
+  if (unreached.some(({ probe }) => probe.answered)) return [];
+  const queries = guest.checks.filter(({ kind }) => kind === 'dns').map(({ label }) => label);
+  return unreached.filter(({ probe, address }) => !queries.includes(probe.probe) && !isLoopback(address));
+}
+
+/** Whether the address's subnet responds on other nodes but not on this one, which points to this node's cable or VLAN. */
+function isReachableOnlyElsewhere(
+  address: string,
+  current: Copy,
+  { inventory, state, observation }: Context,
+): boolean {
+  const isNear = (other: string | null | undefined): boolean => other != null && isSameSubnet(other, address);
+  const nodes = Object.values(observation.clusters).flatMap(({ cluster, nodes: all }) =>
+    all.flatMap(({ name, ip, apiAnswers }) =>
+      apiAnswers === true && isNear(ip) ? [{ cluster, node: name }] : [],
+    ),
+  );
+  const guests = Object.values(inventory.guests).flatMap((guest) =>
+    (observation.probes[guest.name] ?? []).some((probe) => probe.answered && isNear(addressOf(guest, probe)))
+      ? (state.containers[guest.name]?.current ?? [])
+      : [],
+  );
+  const reached = [...nodes, ...guests];
+  return (
+    reached.length > 0 &&
+    !reached.some(({ cluster, node }) => cluster === current.cluster && node === current.node)
+  );
 }
 
 /**
@@ -56,14 +97,10 @@ export function changedAddress(
  * The checks that target an IP address, if all of them fail; otherwise none. An error page does not count, since a
  * proxy sends it on behalf of a guest that is down.
  */
-export function unreachedAddresses(
-  { checks }: Checked,
-  probes: readonly ProbeResult[],
-): { readonly probe: ProbeResult; readonly address: string }[] {
-  const addressed = checks.flatMap((check) => {
-    const probe = probes.find((result) => result.probe === check.label);
-    const address = probe?.address ?? probeHost(check);
-    return probe === undefined || isIP(address) === 0 ? [] : [{ probe, address }];
+export function unreachedAddresses(guest: Checked, probes: readonly ProbeResult[]): AddressedProbe[] {
+  const addressed = probes.flatMap((probe) => {
+    const address = addressOf(guest, probe);
+    return address === null ? [] : [{ probe, address }];
   });
   return addressed.some(({ probe }) => probe.ok || probe.said === 'failure') ? [] : addressed;
 }

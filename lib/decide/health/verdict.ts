@@ -21,6 +21,7 @@ import {
 } from '../canaries.ts';
 import { isOnlyUnresponsiveNode, isUnreachableStandalone } from '../nodes/unreachable-cluster.ts';
 import { independentlyFailing } from './independent-failures.ts';
+import { unprovenFailure, type CheckRecord } from './unproven-checks.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import { copyName } from '../copies/names.ts';
 import { latencySuffix } from '../../model/fragments.ts';
@@ -101,17 +102,18 @@ export function hostNetworkHealth(
     massFailure: mass !== undefined,
     byThemselves: independent,
     onLiveNodes: mass ?? failing[0] ?? none,
-    answers: signOfLife(inventory, observation, cluster),
+    answers: signOfLife({ inventory, observation, state }, cluster),
   };
 }
 
-function signOfLife(inventory: Inventory, observation: Observation, cluster: string): string | null {
-  const view = observation.clusters[cluster];
+function signOfLife(input: Parameters<typeof respondingGuestOn>[0], cluster: string): string | null {
+  const view = input.observation.clusters[cluster];
   if (view === undefined || !isUnreachableStandalone(view)) return null;
   for (const { name, ip, pingAnswers } of view.nodes) {
     if (pingAnswers === true) return `${ip ?? 'its address'} responds to ping`;
-    const guest = respondingGuestOn({ inventory, observation }, view, name);
-    if (guest !== null) return `${guest.container} on that node responds (${guest.probe})`;
+    const guest = respondingGuestOn(input, view, name);
+    if (guest !== null && guest.source !== 'foreign')
+      return `${guest.container} on that node responds (${guest.probe})`;
   }
   return null;
 }
@@ -119,7 +121,9 @@ function signOfLife(inventory: Inventory, observation: Observation, cluster: str
 interface PollContext {
   readonly observation: Observation;
   readonly current: ReadonlyMap<string, Copy | null>;
-  readonly records: Readonly<Record<string, Pick<GuestState, 'firstFailureAt' | 'identity'>>>;
+  readonly records: Readonly<
+    Record<string, Pick<GuestState, 'firstFailureAt' | 'identity' | 'streak'> & CheckRecord>
+  >;
 }
 
 function independentFailures(
@@ -154,10 +158,14 @@ function failingOnOnlineNodes(
     if (at !== null && isStopped(observation, at)) continue;
     // Neither is a VM whose storage is full.
     if (at !== null && detailOfCopy(observation, at)?.standstill === 'no-room') continue;
+    const probes = observation.probes[guest.name];
+    const record = records[guest.name];
+    // Nor is a check that this host has run before, and that has never passed.
+    if (record?.passed !== undefined && unprovenFailure(guest, record, probes ?? []) !== null) continue;
+    if (probes === undefined && record?.streak?.unproven === true) continue;
     total += 1;
     // If this run checks only some guests, the state has the last results of the others.
-    const probes = observation.probes[guest.name];
-    const failedAt = records[guest.name]?.firstFailureAt ?? null;
+    const failedAt = record?.firstFailureAt ?? null;
     // An earlier failure was that of an older copy.
     const isKnownToFail = failedAt !== null && failedAt >= (at?.since ?? 0);
     const fails = probes === undefined ? isKnownToFail : !probesPass(guest, probes);

@@ -45,8 +45,8 @@ export function whyNotFence(
   if (split !== null) return `${split}, so ${name} will not be fenced`;
   if (node.pingAnswers === true)
     return `${name} responds to ping (${node.ip ?? 'its own address'}), so it will not be fenced`;
-  const responding = respondingGuestOn({ inventory, observation }, view, name);
-  if (responding !== null)
+  const responding = respondingGuestOn({ inventory, observation, state }, view, name);
+  if (responding !== null && responding.source !== 'foreign')
     return `${responding.container} on ${name} responds (${responding.probe}), so ${name} will not be fenced`;
   // The proof gives the reason.
   if (fenceDoubt(state, view, name) !== null) return `${name} will not be fenced automatically`;

@@ -5,14 +5,33 @@ import { lowestEpochOf } from '../copies/next-copy.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import { clustersOf } from '../copies/clusters-and-vmids.ts';
 import { standbyVmids } from '../../model/copies/standby.ts';
+import { hasSilentAddress, isForeign } from '../health/foreign-responses.ts';
+import type { GuestState } from '../../model/state/state.ts';
 import { roleInView } from '../../model/copies/guest-role.ts';
 
-/** A guest on `node` that responds, with its check; null: none responds, or the responses come from other nodes. */
+export interface RespondingGuest {
+  readonly container: string;
+  readonly probe: string;
+  /**
+   * `foreign`: the address is not the guest's own. `partial`: it may be, but another address of the guest is silent, so
+   * it may have moved to another machine. `own`: nothing suggests that.
+   */
+  readonly source: 'own' | 'partial' | 'foreign';
+}
+
+interface SignInput {
+  readonly inventory: Pick<Inventory, 'guests'>;
+  readonly observation: Observation;
+  readonly state: { readonly containers: Readonly<Record<string, Pick<GuestState, 'identity'>>> };
+}
+
+/** The most convincing response of a guest on `node`; null: none responds, or the responses come from other nodes. */
 export function respondingGuestOn(
-  { inventory, observation }: { inventory: Pick<Inventory, 'guests'>; observation: Observation },
+  { inventory, observation, state }: SignInput,
   view: ClusterView,
   node: string,
-): { readonly container: string; readonly probe: string } | null {
+): RespondingGuest | null {
+  let found: RespondingGuest | null = null;
   // A copy that was being restored when the node stopped responding has never run, so a response is not from it.
   const guests = view.guests.filter((g) => g.node === node && g.lock !== 'create');
   for (const guest of Object.values(inventory.guests)) {
@@ -24,7 +43,9 @@ export function respondingGuestOn(
       })
       .filter((epoch) => epoch !== null);
     if (epochs.length === 0) continue;
-    const responding = (observation.probes[guest.name] ?? []).find((p) => p.answered);
+    const probes = observation.probes[guest.name] ?? [];
+    const own = probes.find((p) => p.answered && !isForeign(guest, state.containers[guest.name], p));
+    const responding = own ?? probes.find((p) => p.answered);
     // If a later copy is on another node, the response comes from that copy.
     const runsElsewhere = lineageClaims(guest, observation, undefined).believed.some(
       ({ cluster, node: at, line }) =>
@@ -32,10 +53,13 @@ export function respondingGuestOn(
         (cluster !== view.cluster || at !== node) &&
         epochs.every((epoch) => epoch < line.epoch),
     );
-    if (responding !== undefined && !runsElsewhere && !runsAtHome(guest, observation, view))
-      return { container: guest.name, probe: responding.probe };
+    if (responding === undefined || runsElsewhere || runsAtHome(guest, observation, view)) continue;
+    const source = own === undefined ? 'foreign' : hasSilentAddress(guest, probes) ? 'partial' : 'own';
+    if (found === null || source !== 'foreign')
+      found = { container: guest.name, probe: responding.probe, source };
+    if (source === 'own') break;
   }
-  return null;
+  return found;
 }
 
 /**

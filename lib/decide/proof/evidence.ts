@@ -4,7 +4,9 @@ import type { GuestKind } from '../../model/cluster/guest-kind.ts';
 import type { Situation } from '../../model/situation.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import { endpointDisagreement } from '../nodes/disagreement.ts';
-import { respondingGuestOn } from '../nodes/signs-of-life.ts';
+import { unverifiedFences } from '../nodes/verified-fences.ts';
+import { isForeign } from '../health/foreign-responses.ts';
+import { respondingGuestOn, type RespondingGuest } from '../nodes/signs-of-life.ts';
 import type {
   ClusterView,
   FenceStatus,
@@ -14,7 +16,7 @@ import type {
 } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import { copyThatTookVmid } from '../copies/same-vmid.ts';
-import { fenceContradiction, findOffReading } from '../../model/inventory/fence.ts';
+import { fenceContradiction, findOffReading, switchesPower } from '../../model/inventory/fence.ts';
 import { unreachableForMs } from '../nodes/unreachable-since.ts';
 import { isCheckedViaInternet, canaryShortfall, type Ratio } from '../canaries.ts';
 import { fencesOf } from '../../model/cluster/node-key.ts';
@@ -70,12 +72,14 @@ export interface Evidence {
   /** Whether the node's address responds to a ping; null: not tried. */
   readonly ping: boolean | null;
   readonly address: string | null;
-  /** A check of the guest that got any response. */
+  /** A check of the guest that got any response, from an address that may be its own. */
   readonly answering: ProbeResult | null;
   /** One of the checks, if none of them could be run. */
   readonly unasked: ProbeResult | null;
-  /** Another guest on the node that responds. */
-  readonly neighbour: { readonly container: string; readonly probe: string } | null;
+  /** Another guest on the node that responds, unless `off` is the better evidence. */
+  readonly neighbour: Pick<RespondingGuest, 'container' | 'probe'> | null;
+  /** A response from an address that is checked for a guest on the node, but is not its own. */
+  readonly foreign?: Pick<RespondingGuest, 'container' | 'probe'>;
   /** A fresh "off" reading from a fence, or a manual confirmation that is still valid. */
   readonly off: FenceStatus | null;
   /** In a pair: why the other node does not confirm that this one is unreachable. */
@@ -116,6 +120,16 @@ export function evidenceOf(input: ProofInput): Evidence {
       probes,
     );
   const witness = view === undefined ? null : witnessObjection(view);
+  // A manual confirmation has a separate expiry, which is checked where it is read.
+  const confirmed = message.find((f) => f.driver === 'manual' && f.power === 'off');
+  const switchedOff = witness === null ? findOffReading(switches) : null;
+  const fences = fencesOf(inventory, { cluster, node: name });
+  const sign = view === undefined ? null : respondingGuestOn(input, view, name);
+  // A response after the power is off comes from another machine, or shows that the plug is the wrong one.
+  const isVerified =
+    fences.some(switchesPower) && unverifiedFences(state, `${cluster}/${name}`, fences).length === 0;
+  const hasMoved =
+    confirmed !== undefined || (switchedOff !== null && (sign?.source === 'partial' || isVerified));
   return {
     cluster,
     node: name,
@@ -136,24 +150,26 @@ export function evidenceOf(input: ProofInput): Evidence {
     others: view?.nodes.filter((n) => n.name !== name && n.online).length ?? 0,
     ping: node?.pingAnswers ?? null,
     address: node?.ip ?? null,
-    answering: probes.find((p) => p.answered) ?? null,
+    answering: probes.find((p) => p.answered && !isForeignProbe(input, p)) ?? null,
     unasked: probes.every((p) => p.unknown === true) ? (probes[0] ?? null) : null,
-    neighbour: view === undefined ? null : respondingGuestOn({ inventory, observation }, view, name),
-    // A manual confirmation has a separate expiry, which is checked where it is read.
-    off:
-      (witness === null ? findOffReading(switches) : null) ??
-      watchdog ??
-      message.find((f) => f.driver === 'manual' && f.power === 'off') ??
-      null,
+    neighbour: hasMoved || sign?.source === 'foreign' ? null : sign,
+    ...(sign?.source === 'foreign' ? { foreign: sign } : {}),
+    off: switchedOff ?? watchdog ?? confirmed ?? null,
     witness,
     isSeenByWitness: view?.pair?.witness?.result === 'online',
-    confirmable: fencesOf(inventory, { cluster, node: name }).some((f) => f.driver === 'manual'),
+    confirmable: fences.some((f) => f.driver === 'manual'),
     confirmCommand: input.confirmCommand ?? `proxwarden fence confirm ${cluster}/${name}`,
     conflict: fenceContradiction(switches),
     on: switches.find((f) => f.power === 'on') ?? null,
     canaries: canaryShortfall(inventory, observation, cluster, { state, fromOutside }),
     silentMs: unreachableForMs(state, inventory, copy, now),
   };
+}
+
+/** Whether a check of the copy's guest has contacted an address that is not that guest's own. */
+function isForeignProbe({ inventory, observation, state }: ProofInput, probe: ProbeResult): boolean {
+  const guest = Object.values(inventory.guests).find(({ name }) => observation.probes[name]?.includes(probe));
+  return guest !== undefined && isForeign(guest, state.containers[guest.name], probe);
 }
 
 /** Whether a reading is fresh. A reading from the future predates a clock change, so its age is unknown. */

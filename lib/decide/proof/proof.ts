@@ -113,10 +113,10 @@ export const TRUTH_TABLE: readonly Row[] = [
     raise: (e) => [`check the network between the ProxWarden host and ${e.node}`],
   },
   {
-    // A responding guest overrides everything except an operator's confirmation.
+    // A responding guest overrides a fence that may be the wrong one (evidence.ts).
     row: 'silent, but another container on it answers, and nobody has been there',
     level: 0,
-    when: (e) => e.neighbour !== null && e.off?.driver !== 'manual',
+    when: (e) => e.neighbour !== null,
     rests: ({ node, neighbour }) => [
       `node ${node} appears to be down, but its guest ${neighbour?.container ?? ''} responds (${neighbour?.probe ?? ''})`,
     ],
@@ -187,6 +187,16 @@ export const TRUTH_TABLE: readonly Row[] = [
     level: 0,
     when: (e) => e.others < 2,
     rests: (e) => [`node ${e.node} is offline, but only ${e.others} other vote confirms that`],
+    raise: 'confirm',
+  },
+  {
+    // Only a fence shows that a proxy is not forwarding the guest's own response.
+    row: 'offline, but something responds for one of its guests',
+    level: 0,
+    when: (e) => e.foreign !== undefined,
+    rests: ({ node, foreign }) => [
+      `node ${node} is offline, but a check of its guest ${foreign?.container ?? ''} gets a response (${foreign?.probe ?? ''})`,
+    ],
     raise: 'confirm',
   },
   {
@@ -280,14 +290,13 @@ export function stepsToRaiseProof(
 export function isContradicted(input: ProofInput): boolean {
   const e = evidenceOf(input);
   if (e.alive) return e.denied;
-  const isNeighbour = e.neighbour !== null && e.off?.driver !== 'manual';
   const view = input.observation.clusters[e.cluster];
   const isDoubted = e.off === null && view !== undefined && fenceDoubt(input.state, view, e.node) !== null;
   return (
     e.answering !== null ||
     e.ping === true ||
     e.isSeenByWitness ||
-    isNeighbour ||
+    e.neighbour !== null ||
     e.on !== null ||
     e.conflict !== null ||
     isDoubted

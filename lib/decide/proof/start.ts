@@ -13,6 +13,7 @@ import type { Copy } from '../../model/decision.ts';
 import { targetLabel, isSameLocation, viewsOf } from '../copies/clusters-and-vmids.ts';
 import { copiesOf, isAttempt, isUnstarted } from '../copies/find-copies.ts';
 import { copyName } from '../copies/names.ts';
+import { isForeign } from '../health/foreign-responses.ts';
 import { orphansOf } from '../copies/orphans.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import { unreachableClusterProblems } from './unreachable-clusters.ts';
@@ -121,9 +122,9 @@ export function startObjections(input: StartInput): Objection[] {
         ),
       ),
     ),
-    ...(input.ranHere === true ? [] : respondingProbes(input)).map((p) =>
-      definiteObjection(`the guest's address is in use; ${p.probe} responds (${p.reason})`),
-    ),
+    ...(input.ranHere === true ? [] : respondingProbes(input))
+      .filter((p) => !isForeign(guest, state.containers[guest.name], p))
+      .map((p) => definiteObjection(`the guest's address is in use; ${p.probe} responds (${p.reason})`)),
   ];
 }
 

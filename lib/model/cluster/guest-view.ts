@@ -19,6 +19,10 @@ export const GuestView = z.object({
   memUsed: z.number().nullish(),
   /** Bytes in use on the guest's root disk, as its node last reported; null or undefined: not reported. */
   diskUsed: z.number().nullish(),
+  /** How many cores the guest keeps busy. This and the next are absent unless it is listed as running. */
+  cpuCores: z.number().optional(),
+  /** Bytes that the guest has transferred since its start, on its disks and its network. */
+  ioBytes: z.number().optional(),
 });
 export type GuestView = z.infer<typeof GuestView>;
 

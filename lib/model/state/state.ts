@@ -16,6 +16,7 @@ import { Outage } from './outage.ts';
 import { MissedBy } from '../cluster/outdated-view.ts';
 import { NetworkPosition } from './network-position.ts';
 import { StartHistory } from './start-history.ts';
+import { Activity } from './activity.ts';
 import { Streak } from './streak.ts';
 import { PairCheck } from '../cluster/pair.ts';
 
@@ -57,6 +58,9 @@ export const GuestState = z.object({
   streak: Streak.optional(),
   /** Absent: no start has been seen to take time. */
   starts: StartHistory.optional(),
+  /** Fingerprints of the checks that have ever passed; absent: all of them, if the guest has been healthy. */
+  passed: z.array(z.string()).optional(),
+  activity: Activity.optional(),
   /** When the outage began, including inconclusive runs; null: the service responds, or is meant to be down. */
   firstFailureAt: z.number().nullable(),
   lastHealthyAt: z.number().nullable(),
@@ -100,6 +104,8 @@ export const GuestState = z.object({
   missedBy: MissedBy.optional(),
   /** While the current copy's config is lost: the file in which it was saved. */
   savedConfig: z.string().optional(),
+  /** When that config was last seen lost; absent: it was not, or the copy has run since. */
+  configLostAt: z.number().optional(),
   /** Copies that operations abandoned and could not delete. Read both fields with `attemptsOf`. */
   attempt: AbandonedCopy.nullable().default(null),
   earlierAttempts: z.array(AbandonedCopy).optional(),

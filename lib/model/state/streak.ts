@@ -6,6 +6,8 @@ export const Streak = z.object({
    * `healthy`: the guest passes its checks. `failing`: it runs and fails them. `silent`: its node is not responding.
    */
   kind: z.enum(['healthy', 'failing', 'stopped', 'silent']),
+  /** With `failing`: only checks fail that have never passed. */
+  unproven: z.literal(true).optional(),
   /** Epoch ms. */
   since: z.number(),
   /** When the guest began to fail, if that was in a streak of another kind. */

@@ -58,6 +58,13 @@ const ResourceGuest = z.looseObject({
   maxmem: lenient(number),
   mem: lenient(number),
   disk: lenient(number),
+  /** A share of `maxcpu`. */
+  cpu: lenient(number),
+  maxcpu: lenient(number),
+  diskread: lenient(number),
+  diskwrite: lenient(number),
+  netin: lenient(number),
+  netout: lenient(number),
 });
 const ResourceStorage = z.looseObject({
   type: z.literal('storage'),

@@ -100,9 +100,18 @@ export function resourcesFrom(reply: z.infer<typeof ResourcesReply>): {
         memMax: entry.maxmem ?? null,
         memUsed: entry.mem ?? null,
         diskUsed: entry.disk ?? null,
+        ...loadOf(entry),
       });
   }
   return { nodes, guests, storages };
+}
+
+type GuestResource = Extract<z.infer<typeof ResourcesReply>[number], { readonly vmid: number }>;
+
+function loadOf(entry: GuestResource): Pick<GuestView, 'cpuCores' | 'ioBytes'> {
+  const { status, cpu = 0, maxcpu = 1, diskread = 0, diskwrite = 0, netin = 0, netout = 0 } = entry;
+  if (status !== 'running') return {};
+  return { cpuCores: cpu * maxcpu, ioBytes: diskread + diskwrite + netin + netout };
 }
 
 /**

@@ -26,8 +26,9 @@
 - expect running web on pve1
 - put the saved config back
 - expect onboot 1000101 off
-- cron 5
+- cron
 - expect running web on pve2
+- cron 3
 - expect recorded web as 1000101 on pve2
 - expect onboot 1000101 on
 - expect onboot 101 off

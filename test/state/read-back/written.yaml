@@ -134,3 +134,4 @@
 'notes: superseded by VM * on cellar/pve* (*); it must not be started.': standalone-vm-dies
 'rehearsal: remove backups in cellar': pair-rehearsed
 'reconcile: read back': pair-fence-on
+'warning of verify': check-never-passed

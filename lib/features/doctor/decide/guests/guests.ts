@@ -191,7 +191,7 @@ function checkHealth(
         listed(bad.map((p) => `${p.probe}: ${p.reason}`)),
         isOff
           ? `${detail.lock === 'suspended' ? 'resume' : 'start'} the guest first`
-          : 'fix the service or the check; these failures count toward a failover',
+          : 'fix the service or the check; once a check has passed, its failures count toward a failover',
       ),
       level: probesPass(guest, probes) ? 'warn' : 'fail',
     });
@@ -216,7 +216,7 @@ function checkHealth(
       finding(
         'check-elsewhere',
         about,
-        `the checks use ${listed(foreignHosts)}, but the guest's address is ${listed(detail.ips)}; ${foreignHosts.every(isLoopback) ? 'a port forward on the ProxWarden host' : 'a proxy'} could respond while the guest is down, which would block a failover`,
+        `the checks use ${listed(foreignHosts)}, but the guest's address is ${listed(detail.ips)}; ${foreignHosts.every(isLoopback) ? 'a port forward on the ProxWarden host' : 'a proxy'} could respond while the guest is down, which can hide a failure or block a failover`,
         "point the checks at the guest's own address",
       ),
     );

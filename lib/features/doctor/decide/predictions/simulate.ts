@@ -2,6 +2,7 @@
  * Builds simulated observations: the real one, changed as if a node had failed, a service hung or the network were
  * partitioned. The regular decision functions then run on them. Pure.
  */
+import { passedChecks } from '../../../../decide/health/unproven-checks.ts';
 import { checkedAddresses } from '../../../../decide/canaries.ts';
 import { detailOfCopy } from '../../../../model/cluster/guest-lookup.ts';
 import type { ProtectedGuest, Inventory } from '../../../../model/inventory/inventory.ts';
@@ -192,6 +193,7 @@ function withFailuresCounted(
   for (const entry of Object.values(state.returned ?? {})) entry.at = 0;
   for (const { guest, copies, verdict } of assess(inventory, facts.observation, facts.state)) {
     const record = (state.containers[guest.name] ??= emptyGuestState());
+    record.passed = passedChecks(guest, record, facts.observation.probes[guest.name] ?? []);
     const { current } = copies;
     const isOff = current !== null && isGuestStoppedManually(verdict);
     record.stoppedByHand = isOff ? verdict.reason : null;

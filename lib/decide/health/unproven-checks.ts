@@ -1,0 +1,68 @@
+/**
+ * Tracks which checks have ever passed. A new or edited check that fails may be wrong itself, or blocked by a firewall,
+ * so it only alerts: it causes no restart or move, and does not fail the verification of a copy. Pure.
+ */
+import { createHash } from 'node:crypto';
+import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import type { Observation, ProbeResult } from '../../model/cluster/observation.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { ProbeSpec } from '../../model/inventory/probe.ts';
+import type { GuestState } from '../../model/state/state.ts';
+
+type Checked = Pick<ProtectedGuest, 'checks' | 'require'>;
+export type CheckRecord = Pick<GuestState, 'passed' | 'lastHealthyAt'>;
+
+/** The paths of files may differ between hosts that share a state. */
+const LOCAL_KEYS = new Set(['path', 'tls']);
+
+function fingerprint(check: ProbeSpec): string {
+  const keys = Object.keys(check).filter((key) => !LOCAL_KEYS.has(key));
+  return createHash('sha256').update(JSON.stringify(check, keys.toSorted())).digest('hex').slice(0, 8);
+}
+
+function hasPassed(check: ProbeSpec, record: CheckRecord | undefined): boolean {
+  // The node's own report that a guest is not running needs no confirmation.
+  if (check.kind === 'runs') return true;
+  // An earlier release has only recorded that the guest was healthy.
+  return record?.passed?.includes(fingerprint(check)) ?? record?.lastHealthyAt != null;
+}
+
+/** The value of `passed` after these results. */
+export function passedChecks(
+  { checks }: Checked,
+  record: CheckRecord,
+  probes: readonly ProbeResult[],
+): string[] {
+  const passesNow = ({ label }: ProbeSpec): boolean => probes.some(({ probe, ok }) => probe === label && ok);
+  return checks.filter((check) => passesNow(check) || hasPassed(check, record)).map(fingerprint);
+}
+
+/** A failed check that has never passed, if only such checks make the guest fail; otherwise null. */
+export function unprovenFailure(
+  { checks, require }: Checked,
+  record: CheckRecord | undefined,
+  probes: readonly ProbeResult[],
+): ProbeResult | null {
+  if (require === 'any' && probes.some(({ ok }) => ok)) return null;
+  const failed = probes.filter(({ ok }) => !ok);
+  const isProven = ({ probe }: ProbeResult): boolean =>
+    checks.some((check) => check.label === probe && hasPassed(check, record));
+  return failed.some(isProven) ? null : (failed[0] ?? null);
+}
+
+/** The same, unless the copy has stopped, or its node or its config is gone, which is evidence without any check. */
+export function unprovenFailureOf(
+  guest: Checked & Pick<ProtectedGuest, 'name'>,
+  current: Copy | null,
+  record: CheckRecord | undefined,
+  observation: Observation,
+): ProbeResult | null {
+  if (current === null || !apiResponds(observation.clusters[current.cluster], current.node)) return null;
+  if (outdatedCopy(observation, current) !== undefined) return null;
+  const detail = detailOfCopy(observation, current);
+  if (detail?.status === 'stopped' || detail?.standstill !== undefined) return null;
+  return unprovenFailure(guest, record, observation.probes[guest.name] ?? []);
+}

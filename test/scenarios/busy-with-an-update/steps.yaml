@@ -1,0 +1,28 @@
+- cron
+- break web
+- web keeps its network busy for 4m
+- cron 4
+- web keeps its cpu busy for 3m
+- cron 3
+- web keeps its disk busy for 3m
+- cron 3
+- fix web
+- cron 2
+- expect exit 0
+- expect no calls
+- break web
+- web keeps its cpu busy for 1h
+- 'after /POST .*status.start/: fix web'
+- cron 14
+- expect no calls
+- cron 2
+- expect 1 calls of /status.shutdown/
+- cron 2
+- web keeps its cpu busy for 1h
+- break web
+- cron 2
+- crash 101
+- fix web
+- cron
+- expect running web on pve1
+- expect 2 calls of /status.start/

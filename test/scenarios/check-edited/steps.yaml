@@ -1,0 +1,16 @@
+- cron
+- inventory edited.yaml
+- cron 5
+- expect decision of web is blocked answers
+- expect no calls
+- break web
+- 'after /POST .*status.start/: fix web'
+- 'after /POST .*status.start/: at 10.0.0.101:8080 ok'
+- cron 3
+- expect 1 calls of /status.shutdown/
+- cron 2
+- expect exit 0
+- at 10.0.0.101:8080 lab
+- 'after /POST .*status.start/: at 10.0.0.101:8080 ok'
+- cron 3
+- expect 2 calls of /status.shutdown/

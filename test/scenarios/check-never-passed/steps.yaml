@@ -1,0 +1,30 @@
+- at 10.0.0.101:80 nothing
+- cron 5
+- expect decision of web is blocked answers
+- expect mail /check that has never passed/
+- expect no calls
+- crash 101
+- cron 3
+- expect running web on pve1
+- wait 15m
+- cron 4
+- crash 101
+- cron 3
+- expect running web on pve1
+- expect 2 calls of /101.status.start/
+- wait 20m
+- cron 4
+# The node is disconnected for less than nodeGrace.
+- cut pve1
+- cron 1 --for 50s --every 10s
+- mend pve1
+- expect plug pve1 on
+- cron 2
+- kill pve1
+- cron 3
+- expect running web on pve2
+- expect running app on pve3
+- expect no error of web
+- cron 2
+- expect copies web 2
+- expect 0 calls of /status.(stop|shutdown)/

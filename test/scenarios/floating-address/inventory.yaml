@@ -1,0 +1,11 @@
+cluster: home
+api: $three-nodes
+canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
+nodes: $plugs
+defaults: $automatic
+containers:
+  web: $web
+  dns:
+    vmid: 110
+    nodes: [pve2, pve3]
+    checks: [tcp: '10.0.0.110:53', tcp: '10.0.0.53:53']

@@ -1,0 +1,11 @@
+- cron
+- expect audit web automatic
+- crash 110
+- cron 3
+- expect running dns on pve1
+- cron 2
+- kill pve1
+- cron 4
+- expect plug pve1 off
+- expect answers web
+- expect answers dns

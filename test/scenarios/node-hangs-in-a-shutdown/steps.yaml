@@ -1,0 +1,13 @@
+- cron
+- wait 30s
+- shutdown pve1
+- at 10.0.0.11:0 ok
+- cron 6
+- expect failures web 0
+- expect failures db 0
+- expect no calls
+- at 10.0.0.11:0 lab
+- wait 8m
+- cron 5
+- expect answers web
+- expect answers db

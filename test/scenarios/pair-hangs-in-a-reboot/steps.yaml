@@ -1,0 +1,21 @@
+- cron
+- run fence off pve1 --yes pve1
+- revive pve1
+- wait 15m
+- cron
+- wait 60s
+- shutdown pve1
+- wait 3s
+- run check-and-failover
+- wait 1s
+- run check-and-failover
+- wait 3s
+- run check-and-failover
+- cron 2
+- run failover --node pve1 --dry-run
+- expect said /web/
+- wait 10m
+- cron
+- expect no calls
+- cron 7
+- expect running web on pve2

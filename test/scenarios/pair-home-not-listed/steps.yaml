@@ -1,0 +1,12 @@
+- cron
+- run fence off pve2 --yes pve2
+- revive pve2
+- wait 15m
+- cron
+- run failover web --planned
+- wait 2h
+- cron 2
+- expect running web on pve2
+- kill pve2
+- cron 5
+- expect running web on pve1

@@ -1,0 +1,11 @@
+- cron
+- run fence off pve1 --yes pve1
+- revive pve1
+- wait 15m
+- cron
+- packets of pve1 dropped
+- kill pve1
+- cron 2 --for 55s --every 10s
+- cron 1 --for 55s --every 10s
+- expect plug pve1 off
+- expect running web on pve2

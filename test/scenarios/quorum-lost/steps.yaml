@@ -1,0 +1,13 @@
+- cron
+- kill pve1
+- cron 4
+- expect running web on pve2
+- cron 2
+- kill pve2
+- wait 10s
+- cron 2
+- expect mail /has quorum/
+- plug pve1 on
+- press the button of pve1
+- run check-and-failover --for 30s --every 2s
+- expect not said /power off pve1|keep pve1/
