@@ -11,6 +11,7 @@ export const cleanup = defineCommand({
         array: true,
         describe: 'delete only the copies with these vmids',
       })
+      .option('now', { type: 'boolean', default: false, describe: 'skip the seven-day wait' })
       .option('yes', {
         type: 'string',
         requiresArg: true,
@@ -18,8 +19,9 @@ export const cleanup = defineCommand({
       })
       .example('$0 cleanup dns --dry-run', 'show what would be deleted, and how to inspect it first')
       .example('$0 cleanup dns --yes dns', 'delete the old copies, including the original')
+      .example('$0 cleanup dns --now', 'clean up on the day of the failback')
       .epilogue(
-        'The current copy must be seven days old, pass its checks and have a usable backup. This command never deletes the current copy, a backup, a disk that another copy uses, or a copy that is running, locked, protected or managed by HA.',
+        'The current copy must pass its checks, have a usable backup and, without --now, be seven days old. This command also removes the protection from the archive that a failback kept of the original. It never deletes the current copy, a backup, a disk that another copy uses, or a copy that is running, locked, protected or managed by HA.',
       ),
   run: (args, invocation) => runCleanup(args, invocation),
 });

@@ -70,7 +70,7 @@ export const COMMANDS: Commands = {
   },
   failback: {
     group: 'act',
-    usage: 'failback <names..>',
+    usage: 'failback [names..]',
     describe: 'move guests back to their home nodes, with a fresh backup',
     load: async () => (await import('./failback.ts')).failback,
   },

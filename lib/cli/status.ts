@@ -28,6 +28,7 @@ import { stateDir, type CommonArgs } from './directories.ts';
 import { selectGuests, openEffectiveInventory } from './session.ts';
 import { INTERNAL } from '../model/internal.ts';
 import { graceLines } from '../tell/views/grace-periods.ts';
+import { recordedArchives } from '../model/copies/kept-archive.ts';
 
 /** How many ended operations are listed, newest last. */
 const RECENT_OPERATIONS = 5;
@@ -105,6 +106,9 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
         ? [{ container, home: `${home.cluster}/${home.node}` }]
         : [];
     }),
+    keptArchives: Object.keys(inventory.guests)
+      .filter(isSelected)
+      .flatMap((container) => recordedArchives(state, container).map((volid) => ({ container, volid }))),
     drilled: Object.entries(readDrillResults(dir))
       // Without names, list only the guests whose last test failed.
       .filter(([name, { last }]) => only?.has(name) ?? last.failure !== null)

@@ -18,6 +18,7 @@ import { stopAt } from './gate.ts';
 export function decideBatch(
   input: Omit<DecideInput, 'request'>,
   requests: ReadonlyMap<string, FailoverRequest>,
+  { isLimited = true }: { readonly isLimited?: boolean } = {},
 ): Decision[] {
   const { inventory, state } = input;
   const pendingCopies = [...input.pendingCopies];
@@ -38,7 +39,7 @@ export function decideBatch(
     const node = sourceAlive ? null : `${from.cluster}/${from.node}`;
     // The last hour's automatic failovers don't count: an operator may want to continue where they stopped.
     const counted = { ...state, failovers: [], failoversOff: [] };
-    const gate = limitGate({ ...input, state: counted, decidedNow }, node);
+    const gate = limitGate({ ...input, state: counted, decidedNow: isLimited ? decidedNow : [] }, node);
     if (!gate.ok) return stopAt(decision, 'blocked', { ...gate, flip: singleFailoverAdvice(request) });
     decidedNow.push(node ?? guest.name);
     pendingCopies.push(plannedCopyOf(decision.action));
@@ -46,7 +47,9 @@ export function decideBatch(
   });
 }
 
-function singleFailoverAdvice({ container, mode, to }: FailoverRequest): string {
+function singleFailoverAdvice({ container, mode, to, ownVmid }: FailoverRequest): string {
+  if (ownVmid?.archive !== undefined)
+    return `when those have finished, run \`proxwarden failback ${container} --original-vmid\``;
   const where = to === undefined ? '' : ` --to ${to.cluster}/${to.node}`;
   return `when those have finished, run \`proxwarden failover ${container}${mode === 'planned' ? ' --planned' : ''}${where}\``;
 }

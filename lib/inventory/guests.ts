@@ -127,6 +127,7 @@ function resolveGuest(
     return value ?? '';
   };
   const storages = [get((s) => s.backup?.storage) ?? []].flat();
+  const failback = get((s) => s.failback);
   const intervalMs = get((s) => s.interval) ?? MINUTE_MS;
   // Short intervals get default grace periods. With one run a minute, reaching the failure threshold takes as long.
   const hasShortInterval = intervalMs < MINUTE_MS;
@@ -148,6 +149,7 @@ function resolveGuest(
     serviceGraceMs: get((s) => s.serviceGrace) ?? (hasShortInterval ? 2 * MINUTE_MS : 0),
     nodeGraceMs: get((s) => s.nodeGrace) ?? (hasShortInterval ? 2 * MINUTE_MS : 0),
     ...cleanupOf(get((s) => s.cleanup)),
+    ...(failback === undefined ? {} : { failback }),
     ...drillOf(
       get((s) => (typeof s.drill === 'object' && s.drill.every === undefined ? undefined : s.drill)),
     ),

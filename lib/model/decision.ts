@@ -110,12 +110,25 @@ export const ResourceDemand = z.object({
 });
 export type ResourceDemand = z.infer<typeof ResourceDemand>;
 
-/**
- * A guest that fails back regains its original vmid, if that is free or belongs to a retired copy without unique data.
- */
+/** The plan for archiving an original that may contain unique data, before it is overwritten. */
+export const OriginalArchive = z.object({
+  /** The backup storage that takes the archive. */
+  storage: z.string(),
+  /** The names of the losses that the operator has accepted. */
+  acceptedLosses: z.array(z.string()),
+  /** Where the archive is restored for a test; null: there is no free space. */
+  testOn: z.object({ node: z.string(), storage: z.string() }).nullable(),
+});
+export type OriginalArchive = z.infer<typeof OriginalArchive>;
+
+/** A guest that fails back regains its original vmid, if that is free or belongs to a retired copy. */
 export const OwnVmid = z.object({
   /** The retired copy that is replaced; null: the vmid is free. */
   over: Copy.nullable(),
+  /** Absent, also after an earlier version has dropped it: `over` is replaced only if it has no unique data. */
+  archive: OriginalArchive.optional(),
+  /** What an operator has to do after the move. */
+  advice: z.array(z.string()).optional(),
 });
 export type OwnVmid = z.infer<typeof OwnVmid>;
 

@@ -123,6 +123,8 @@ export const Operation = z.object({
      */
     ownBackup: z.string().optional(),
     whole: z.string().optional(),
+    /** The kept archive of the original that a failback overwrites, and the task that created it. */
+    archive: z.object({ volid: z.string(), upid: z.string() }).optional(),
     /** A backup whose restores have aborted, and their tasks; absent: there is none. */
     unreadable: z.object({ volid: z.string(), upids: z.array(z.string()) }).optional(),
     /** A copy whose restores ended with OK but left it incomplete, and their tasks; absent: there is none. */

@@ -19,6 +19,7 @@ import { groupBy } from '../util/lists.ts';
 import { listed as inWords } from '../util/text.ts';
 import { clusterSuffix } from '../model/fragments.ts';
 import { isUninspected } from '../decide/backups/choose.ts';
+import { isKeptArchive } from '../model/copies/kept-archive.ts';
 
 /** Makes `Promise.any` continue with the next node. Each node's actual error is recorded separately. */
 const LISTING_FAILED = new Error('no list');
@@ -86,9 +87,12 @@ export async function readBackupStorage(input: BackupStorageInput): Promise<Back
       .map((b) => (clock === null ? b : { ...b, clock }))
       .map((b) => ({
         ...b,
+        // The state lists a kept archive as damaged only to hide it from earlier versions.
         damaged:
           parseDamageMark(b.notes) ??
-          (input.damaged[b.volid] ?? input.damaged[archiveOf(b.volid)])?.why ??
+          (isKeptArchive(b.notes)
+            ? null
+            : (input.damaged[b.volid] ?? input.damaged[archiveOf(b.volid)])?.why) ??
           null,
       }));
     return {

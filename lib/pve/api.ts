@@ -244,6 +244,10 @@ export interface PveApi extends PveReads {
       prune?: boolean;
       /** Fails at once if another backup is running on the node, instead of waiting for hours. Default false. */
       now?: boolean;
+      /** Protects the backup from pruning and deletion. Default false. */
+      protect?: boolean;
+      /** Overrides a node's default of metadata mode, which misses changes that keep a file's size and time. */
+      readAll?: boolean;
     },
     options?: CallOptions,
   ): Promise<string>;

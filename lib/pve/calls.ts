@@ -51,6 +51,8 @@ export function vzdumpCall(node: string, request: Request<'vzdump'> & GuestRef):
       remove: request.prune === true,
       'notes-template': notesTemplate(request.notes),
       ...(request.now === true ? { lockwait: 0 } : {}),
+      ...(request.protect === true ? { protected: true } : {}),
+      ...(request.readAll === true ? { 'pbs-change-detection-mode': 'data' } : {}),
     },
     what: `vzdump of ${guestLabel(request)} on ${node}`,
     node,
@@ -74,7 +76,7 @@ function notesTemplate(notes: string): string {
 
 /**
  * The restore call. It has no `start`, since a copy is started by a separate call. `force` is only for a retired copy
- * without unique data.
+ * whose data exists elsewhere.
  */
 export function restoreCall(node: string, request: RestoreRequest): Call {
   return {

@@ -34,7 +34,12 @@ async function homeward(
   w.changeDetail('pve2', 1_000_101, { config: configOf({ mounts: [] }) });
   change(w, bench);
   const found = await bench.run(
-    decideOwnVmid(bench.context, w.container(), { cluster: 'home', node: home }, w.observation),
+    decideOwnVmid(
+      bench.context,
+      w.container(),
+      { to: { cluster: 'home', node: home }, consent: null },
+      w.observation,
+    ),
   );
   assert.ok(found !== null);
   return found;
@@ -63,7 +68,7 @@ const ANOTHER: readonly (readonly [string, RegExp, (w: World, bench: ActBench) =
   ],
   [
     'another guest has the old one',
-    /CT 101 on pve3 is not an older copy of dns/,
+    /VM 101 on pve3 is not an older copy of dns/,
     (w) => {
       w.view.guests = [
         guestOf('pve3', 101, { type: 'qemu' }),

@@ -22,7 +22,6 @@ interface Change {
   readonly old?: Partial<GuestDetail>;
   readonly copy?: Partial<GuestDetail>;
   readonly verdict?: Verdict['kind'];
-  readonly macs?: readonly string[];
   readonly world?: (w: World) => unknown;
 }
 
@@ -44,7 +43,7 @@ function plan(change: Change = {}) {
   const copies = copiesOf(guest, w.observation, w.state.containers['dns']);
   const { current } = copies;
   assert.ok(current !== null);
-  const macs = change.macs ?? [MAC];
+  const macs = [MAC];
   const made = cleanupPlan({
     guest,
     copies,
@@ -53,7 +52,6 @@ function plan(change: Change = {}) {
     inventory: w.inventory,
     state: w.state,
     backup: chooseBackup(w.observation.backups, { guest, current, macs, now: NOW }),
-    macs,
     now: NOW,
   });
   return {
@@ -151,8 +149,12 @@ const hindrances: readonly (readonly [string, RegExp, Change])[] = [
     { world: (w) => (w.node('pve1').online = false) },
   ],
   ['there is no quorum', /no node with quorum/, { world: (w) => (w.view.quorate = false) }],
-  ['it has other MACs', /another guest/, { old: { macs: ['BC:24:11:99:99:99'] } }],
-  ['no MAC is known', /no MAC address is known/, { macs: [] }],
+  ['it has other MACs', /does not have the MAC address/, { old: { macs: ['BC:24:11:99:99:99'] } }],
+  [
+    'no MAC is known',
+    /no MAC address is known/,
+    { old: { macs: [] }, copy: { macs: [] }, world: (w) => void w.record('dns', { identity: null }) },
+  ],
   [
     'no line names it',
     /no lineage line names/,
@@ -172,18 +174,6 @@ const hindrances: readonly (readonly [string, RegExp, Change])[] = [
     'it is as new as the current one',
     /has the same generation/,
     { world: (w) => w.copy({ vmid: 2_000_101, node: 'pve3' }, 'stopped', false) },
-  ],
-  [
-    'it is a copy whose notes were edited',
-    /its notes have no lineage line/,
-    {
-      copy: { status: 'stopped', onboot: false },
-      world: (w) => {
-        w.node('pve2').netstat = [];
-        w.copy({ epoch: 2, node: 'pve3', at: LONG_AGO }, 'running', false);
-        w.view.lineages.shift();
-      },
-    },
   ],
   ['the copy uses its disk', /uses its disk/, { copy: mounts('local:101/vm-101-disk-1.raw') }],
   ['the copy uses its disk on LVM', /uses its disk/, { copy: mounts('local-lvm:vm-101-disk-1') }],

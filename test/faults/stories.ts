@@ -69,6 +69,19 @@ const stories: readonly Story[] = [
     ],
   },
   {
+    name: 'a failback that archives the original after a node failure',
+    folder: 'node-dies',
+    before: [...DEAD, 'cron', 'revive pve1', 'wait 40s', 'cron 2'],
+    cut: 'run failback web --original-vmid',
+    meanwhile: [
+      ['start of web by hand'],
+      ['kill pve1', 'wait 40s'],
+      ['kill pve2', 'wait 40s'],
+      ['wait 3h'],
+      ['wipe state'],
+    ],
+  },
+  {
     name: 'a failback to its own vmid that is rolled back',
     folder: 'node-dies',
     before: [

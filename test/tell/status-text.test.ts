@@ -40,6 +40,7 @@ const status: Status = {
   leftInventory: [],
   notCovered: [],
   homeIsBack: [],
+  keptArchives: [],
   drilled: [],
   standbys: [],
   operations: [],

@@ -61,6 +61,7 @@ const deadline = (limit: string, ...tests: readonly string[]): Listed => ({
 
 const WAITS: Readonly<Record<string, Listed>> = {
   'lib/act/backup/backup-queue.ts': poll('three hours', SCENARIOS),
+  'lib/act/failover/archive-original.ts': poll('15 min for the backup server’s verification', SCENARIOS),
   'lib/act/copy/wait-for-evidence.ts': poll(
     'none while it is proven that no other copy runs; each run resumes',
     SCENARIOS,
@@ -76,7 +77,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/act/operation/config-lock.ts': poll('75 seconds', SCENARIOS),
   'lib/features/drill/act/drill.ts': poll('ten seconds', SCENARIOS),
   'lib/features/drill/act/keep-for-inspection.ts': poll('the value of --keep', SCENARIOS),
-  'lib/features/drill/act/yield-to-failover.ts': {
+  'lib/act/operation/yield-to-failover.ts': {
     limit: 'as long as the restore beside it',
     stop: 'ends with that restore',
     tests: [SCENARIOS],

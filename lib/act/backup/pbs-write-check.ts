@@ -37,7 +37,7 @@ export async function pbsAcceptsBackups(
   }
 }
 
-async function isPbsStorage(
+export async function isPbsStorage(
   { apis, signal }: OperationContext,
   cluster: string,
   id: string,

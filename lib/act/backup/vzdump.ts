@@ -10,7 +10,7 @@ import { listBackupsViaNodes } from '../../observe/backups.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
 import { createdArchive } from '../../pve/task.ts';
-import { pbsAcceptsBackups } from './pbs-write-check.ts';
+import { isPbsStorage, pbsAcceptsBackups } from './pbs-write-check.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';
@@ -28,6 +28,8 @@ export interface BackupRequest {
   readonly purpose: BackupPurpose;
   /** Fails instead of waiting if the node is running another backup. */
   readonly now?: boolean;
+  /** For a kept archive, which is protected from its creation and prunes nothing. */
+  readonly archive?: { readonly storage: string; readonly notes: string };
 }
 
 export interface CreatedBackup {
@@ -48,7 +50,7 @@ export async function createBackup(
   what: BackupRequest,
 ): Promise<CreatedBackup> {
   const { guest, op, reporter, signal } = context;
-  const planned = storageOfMove(guest, op, what);
+  const planned = what.archive?.storage ?? storageOfMove(guest, op, what);
   if (planned !== null) return { ...(await dumpTo(context, record, what, planned)), risk: null };
   const isFirst = what.purpose === 'of a new copy';
   if (isFirst) await recordOwedBackup(context, guest, what, 'none');
@@ -101,12 +103,18 @@ async function dumpTo(
   const mode = what.mode ?? (await chooseAndReportMode(context, what, storage));
   // In this case vzdump itself stops the guest.
   if (what.mode === undefined && mode === 'stop') await pbsAcceptsBackups(context, what, storage);
-  const notes = formatBackupNotes({
-    container: guest.name,
-    epoch: what.epoch,
-    purpose: what.purpose,
-    operation: op.id,
-  });
+  const notes =
+    what.archive?.notes ??
+    formatBackupNotes({
+      container: guest.name,
+      epoch: what.epoch,
+      purpose: what.purpose,
+      operation: op.id,
+    });
+  const protect = what.archive !== undefined;
+  // The guest may later be overwritten or deleted because this backup exists.
+  const readAll =
+    what.type !== 'qemu' && what.purpose !== 'by hand' && (await isPbsStorage(context, cluster, storage));
   const dump = (prune: boolean): Promise<void> =>
     runTask(context, record, {
       cluster,
@@ -117,10 +125,14 @@ async function dumpTo(
       work: { storage, bytes: null },
       endsWithNode: true,
       issue: (to) =>
-        to.vzdump(node, { vmid, storage, mode, notes, prune, now: what.now === true }, { signal }),
+        to.vzdump(
+          node,
+          { vmid, storage, mode, notes, prune, protect, readAll, now: what.now === true },
+          { signal },
+        ),
     });
   await dump(false).catch((error: unknown) => {
-    if (!(error instanceof PveError) || !isBackupLimitError(error)) throw error;
+    if (!(error instanceof PveError) || !isBackupLimitError(error) || protect) throw error;
     // The first vzdump ended before it wrote anything. PVE accepts only a backup that may prune by its retention
     // settings.
     record.task = null;

@@ -1,106 +1,213 @@
 /**
  * Gives a guest its original vmid back when it returns to its home node, so that everything that refers to the vmid
  * applies again: permissions, pool, firewall, backup and replication jobs (docs/proxmox.md, “Restore over a
- * container”). The retired copy with that vmid is replaced only if it contains no unique data.
+ * container”). The retired copy with that vmid is replaced only if it contains no unique data, or if that data is in
+ * a verified archive, apart from the losses that an operator has accepted by name.
  */
-import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import { knownMacs } from '../../decide/backups/identity.ts';
+import { configPath, guestLabel } from '../../model/cluster/guest-kind.ts';
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
 import { homeOf } from '../../decide/copies/home.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
 import { copyName } from '../../decide/copies/names.ts';
-import { pass } from '../../decide/gate.ts';
+import { brokenReplicationAdvice, type Loss } from '../../decide/leftovers/archive-plan.ts';
 import { haEntryObstacle, whyNotRemovable, type LeftoverInput } from '../../decide/leftovers/cleanup.ts';
 import { BlockedError } from '../../util/errors.ts';
+import { listed } from '../../util/text.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
-import { guestsAt } from '../../model/cluster/guest-lookup.ts';
+import { detailOfCopy, guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
-import type { Gate, Copy, OwnVmid } from '../../model/decision.ts';
+import { UNVERIFIED } from '../../model/copies/kept-archive.ts';
+import type { Gate, Copy, OriginalArchive, OwnVmid } from '../../model/decision.ts';
+import {
+  isArchiveVerified,
+  planArchive,
+  readLosses,
+  whyNotArchived,
+  type Replacement,
+} from './original-facts.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import type { ActContext } from '../operation/context.ts';
-import type { OperationContext } from '../operation/steps.ts';
+import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { whyMayHoldUniqueData } from './unique-data.ts';
+
+/** An operator's consent to archive and overwrite an original that may contain unique data. */
+export interface OverwriteConsent {
+  readonly acceptedLosses: readonly string[];
+}
+
+type Finding =
+  | { readonly own: OwnVmid; readonly how: string }
+  | { readonly why: string; readonly fix: string | null };
+type Known = Pick<LeftoverInput, 'guest' | 'copies' | 'observation'>;
 
 /**
  * Whether a move to `to` gives the guest its original vmid, with a gate that states the reason. Null if the question
- * does not apply to this move.
+ * does not apply to this move. Throws PveError.
  */
 export async function decideOwnVmid(
   context: ActContext,
   guest: ProtectedGuest,
-  to: Target,
+  { to, consent }: { readonly to: Target; readonly consent: OverwriteConsent | null },
   observation: Observation,
 ): Promise<{ readonly own: OwnVmid | null; readonly gate: Gate } | null> {
   const { name, cluster, vmid, failover } = guest;
   const copies = copiesOf(guest, observation, context.state.read().containers[name]);
+  const { current } = copies;
   const home = homeOf(guest, copies, observation);
   const view = observation.clusters[cluster];
   const comesHome = home !== null && home.cluster === to.cluster && home.node === to.node;
   if (!comesHome || failover.identity === 'same-vmid' || view === undefined || view.via === null) return null;
-  if (copies.current?.cluster === cluster && copies.current.vmid === vmid) return null;
-  const what = guestLabel({ vmid, type: copies.current?.type });
-  const refuse = (why: string, flip: string | null = null): { own: null; gate: Gate } => ({
-    own: null,
-    gate: { gate: 'vmid', ok: true, evidence: `a new vmid instead of ${what}, because ${why}`, flip },
-  });
+  if (current?.cluster === cluster && current.vmid === vmid) return null;
+  const what = guestLabel({ vmid, type: current?.type });
+  const found = await findWayBack(context, { guest, copies, observation }, to, consent);
+  if ('own' in found)
+    return {
+      own: found.own,
+      gate: { gate: 'vmid', ok: true, evidence: `returns to ${what}${found.how}`, flip: null },
+    };
+  // A new vmid is no use to a guest that is at home, and not what an operator wants who accepts losses.
+  const isAtHome = current?.cluster === to.cluster && current.node === to.node;
+  const ok = consent === null || (!isAtHome && consent.acceptedLosses.length === 0);
+  const evidence = `${ok ? 'a new vmid instead of' : 'cannot return to'} ${what}, because ${found.why}`;
+  return { own: null, gate: { gate: 'vmid', ok, evidence, flip: found.fix } };
+}
+
+async function findWayBack(
+  context: ActContext,
+  known: Known,
+  to: Target,
+  consent: OverwriteConsent | null,
+): Promise<Finding> {
+  const { guest, copies, observation } = known;
+  const { name, cluster, vmid } = guest;
+  const view = observation.clusters[cluster];
   const entry = haEntryObstacle(view, vmid, 'ignored');
-  if (entry !== null) return refuse(entry);
-  const [ref] = guestsAt(view, vmid);
-  if (ref === undefined)
-    return { own: { over: null }, gate: pass('vmid', `returns to ${what}, whose vmid is free`) };
+  if (entry !== null) return { why: entry, fix: null };
+  const [ref] = view === undefined ? [] : guestsAt(view, vmid);
+  if (ref === undefined) return { own: { over: null }, how: ', whose vmid is free' };
+  if (view?.nodes.some((node) => node.name === ref.node) !== true)
+    return {
+      why: `${ref.node} has left the cluster, and its config still occupies that vmid`,
+      fix: `make sure that ${ref.node} stays powered off, then run \`rm /etc/pve/${configPath(ref.node, ref)}\` on another node`,
+    };
   const over = copies.superseded.find((i) => isSameLocation(i, { ...ref, cluster }));
-  if (over === undefined) return refuse(`${what} on ${ref.node} is not an older copy of ${name}`);
-  const why =
-    over.node === to.node
-      ? await whyNotReplaced(context, guest, { copies, observation }, over)
-      : `it is not on the target node ${to.node}`;
-  return why === null
-    ? {
-        own: { over },
-        gate: pass(
-          'vmid',
-          `returns to ${what} and replaces the older copy, which has no unique data; permissions, pool and jobs are kept`,
-        ),
-      }
-    : refuse(
-        `${copyName(over, cluster)} is kept (${why})`,
-        `run \`proxwarden cleanup ${name}\` to delete the older copy (possible seven days after the last move)`,
-      );
+  if (over === undefined)
+    return { why: `${guestLabel(ref)} on ${ref.node} is not an older copy of ${name}`, fix: null };
+  const kept = (why: string, fix: string | null): Finding => ({
+    why: `${copyName(over, cluster)} is kept (${why})`,
+    fix,
+  });
+  if (over.node !== to.node)
+    return kept(
+      `it is not on the target node ${to.node}`,
+      `run \`proxwarden cleanup ${name} --now\` to delete it`,
+    );
+  const obstacle = whyNotRemovable(leftoverInput(context, known), over);
+  const replacement = replacementOf(known, over);
+  if (obstacle !== null || replacement === null)
+    return kept(obstacle ?? 'the current copy cannot be read', null);
+  const unique = await whyMayHoldUniqueData(context, known, over);
+  if (unique === null)
+    return {
+      own: await overwriteOf(context, replacement),
+      how: ' and replaces the older copy, which has no unique data; permissions, pool and jobs are kept',
+    };
+  if (consent === null)
+    return kept(unique, `run \`proxwarden failback ${name} --original-vmid\` to archive and replace it`);
+  const plan = await planArchive(context, replacement, observation);
+  if ('obstacle' in plan) return kept(plan.obstacle, plan.fix);
+  const { losses, ...where } = plan;
+  const archive = { ...where, acceptedLosses: [...consent.acceptedLosses] };
+  const refused = unacceptedLosses(losses, archive);
+  if (refused !== null) {
+    const names = [...new Set(losses.map((loss) => loss.name))].join(',');
+    return kept(refused, `to accept that, run \`proxwarden failback ${name} --accept-loss ${names}\``);
+  }
+  const lost = losses.length === 0 ? '' : `; accepted losses: ${lossText(losses)}`;
+  return {
+    own: { ...(await overwriteOf(context, replacement)), archive },
+    how: ` once its data is in a protected archive on ${plan.storage}; permissions, pool and jobs are kept${lost}`,
+  };
+}
+
+async function overwriteOf(context: ActContext, { view, original }: Replacement): Promise<OwnVmid> {
+  const api = await quorateApi(context, original.cluster);
+  const jobs = view.standalone ? [] : await api.inspect.replicationJobs({ signal: context.signal });
+  const advice = brokenReplicationAdvice(jobs, original);
+  return { over: original, ...(advice.length === 0 ? {} : { advice }) };
 }
 
 /**
  * Decides from fresh reads, just before the restore, whether to replace a retired copy. False if none of our copies has
  * that vmid, so that Proxmox VE refuses the restore if another guest has it. Throws BlockedError if the copy may now
- * contain unique data.
+ * contain data that exists nowhere else.
  */
-export async function replacesRetiredCopy(context: OperationContext, { over }: OwnVmid): Promise<boolean> {
+export async function replacesRetiredCopy(
+  context: OperationContext,
+  { over, archive }: OwnVmid,
+): Promise<boolean> {
   const { op, guest, state } = context;
   const observation = await observeGuestFresh(context, guest, { backups: false, services: false });
   const copies = copiesOf(guest, observation, state.read().containers[guest.name]);
+  // An earlier attempt of this operation left a placeholder (placeholder.ts).
+  const isPlaceholder = (copy: Copy): boolean => copy.operation === op.id && copy.phase === 'restored';
   const old = copies.superseded.find((i) =>
-    // An earlier attempt of this operation left a placeholder (placeholder.ts).
-    i.operation === op.id && i.phase === 'restored'
+    isPlaceholder(i)
       ? i.vmid === guest.vmid
       : over !== null && isSameLocation(i, over) && i.epoch === over.epoch,
   );
   if (old === undefined) return false;
-  const why = await whyNotReplaced(context, guest, { copies, observation }, old);
+  const known = { guest, copies, observation };
+  const why =
+    whyNotRemovable(leftoverInput(context, known), old) ??
+    (await (archive === undefined || isPlaceholder(old)
+      ? whyMayHoldUniqueData(context, known, old)
+      : whyArchiveFallsShort(context, replacementOf(known, old), archive)));
   if (why !== null) throw new BlockedError(`${guest.name}: cannot replace ${copyName(old)}: ${why}`);
   return true;
 }
 
-async function whyNotReplaced(
-  context: ActContext,
-  guest: ProtectedGuest,
-  { copies, observation }: Pick<LeftoverInput, 'copies' | 'observation'>,
-  old: Copy,
+async function whyArchiveFallsShort(
+  context: OperationContext,
+  replacement: Replacement | null,
+  plan: OriginalArchive,
 ): Promise<string | null> {
-  const { inventory, runtime } = context;
-  const state = context.state.read();
-  const { current } = copies;
-  if (current === null) return 'no current copy was found';
-  const macs = knownMacs(guest, current, observation, state.containers[guest.name]);
-  const now = runtime.clock.now();
-  const cleanupInput = { guest, copies, observation, inventory, state, macs, now };
-  return whyNotRemovable(cleanupInput, old) ?? (await whyMayHoldUniqueData(context, cleanupInput, old));
+  const { op } = context;
+  const { archive } = op.data;
+  if (replacement === null) return 'the current copy cannot be read';
+  if (archive === undefined || !(isArchiveVerified(op) || plan.acceptedLosses.includes(UNVERIFIED)))
+    return 'it has no verified archive';
+  return (
+    unacceptedLosses(await readLosses(context, replacement, plan.storage), plan) ??
+    (await whyNotArchived(context, replacement.original, archive))
+  );
+}
+
+function unacceptedLosses(losses: readonly Loss[], { acceptedLosses }: OriginalArchive): string | null {
+  const others = losses.filter(({ name }) => !acceptedLosses.includes(name));
+  return others.length === 0 ? null : `replacing it would forfeit ${lossText(others)}`;
+}
+
+function lossText(losses: readonly Loss[]): string {
+  return listed(
+    losses.map(({ what }) => what),
+    Infinity,
+  );
+}
+
+function leftoverInput({ inventory, state, runtime }: ActContext, known: Known): LeftoverInput {
+  return { ...known, inventory, state: state.read(), now: runtime.clock.now() };
+}
+
+/** Null: one of the two copies was not read. */
+function replacementOf(
+  { guest, copies: { current }, observation }: Known,
+  original: Copy,
+): Replacement | null {
+  const view = observation.clusters[original.cluster];
+  const config = detailOfCopy(observation, original)?.config;
+  const successor = current === null ? undefined : detailOfCopy(observation, current)?.config;
+  return view === undefined || config === undefined || current === null || successor === undefined
+    ? null
+    : { guest, view, original, config, current, successor };
 }

@@ -40,6 +40,8 @@ import { acquireRestoreSlot } from '../operation/restore-slot.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import { hasBegun, isPastSafeRollback } from '../../model/phase.ts';
+import { archiveOriginal, archiveStepNames } from './archive-original.ts';
+import { vmidAdvice } from './vmid-advice.ts';
 
 /** The steps before the copy is created, in order. `onProven` receives whether the source's node is fenced. */
 function preparationSteps(
@@ -97,7 +99,8 @@ function preparationSteps(
 export function failoverStepNames(action: FailoverAction): string[] {
   const copy = copyOfAttempt(action, 0, action.vmid, action.epoch);
   const steps = attemptSteps(copy, action, { attempt: 0, standby: action.standby !== undefined });
-  return [...preparationSteps(action), ...steps, ...finalSteps(copy)].map((s) => s.name);
+  const names = [...preparationSteps(action), ...steps, ...finalSteps(copy)].map((s) => s.name);
+  return [...archiveStepNames(action), ...names];
 }
 
 /** Runs the failover of `context.op` from where its journal left off. Rejects only on an abort or a bug. */
@@ -114,6 +117,7 @@ export async function runFailover(
   // is proven off.
   let isOff = !action.sourceAlive && requiredLevel(context.guest.failover) > 1;
   try {
+    await archiveOriginal(context, action);
     await waitForBackupSlot(context, action, () => preflight(context, action));
     for (const step of preparationSteps(action, (proven) => (isOff ||= proven))) {
       // Checked after journaling: a new pause or maintenance cancels the operation only while a rollback is still
@@ -153,6 +157,7 @@ export async function runFailover(
     text: [
       `${op.data.failback === true ? 'failback complete, ' : ''}${op.container} ${action.stopped === undefined ? 'is running' : 'is'} on ${copy.node} as ${guestLabel(copy)}${action.stopped === undefined ? '' : ', stopped as before'}`,
       ...warnings,
+      ...vmidAdvice(context, action, copy),
     ].join('; '),
   };
 }

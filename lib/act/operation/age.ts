@@ -3,6 +3,7 @@
  * too much may have changed.
  */
 import type { Operation } from '../../model/operation.ts';
+import { ARCHIVE_STEPS } from '../../model/copies/kept-archive.ts';
 
 /** If runs are further apart than this, it is unknown whether the operation had to wait for the whole gap. */
 const GAP_MS = 15 * 60_000;
@@ -28,10 +29,20 @@ interface Waiting {
   readonly data: Pick<Operation['data'], 'waited'>;
 }
 
-/** The time (ms) between `from` and `until` that steps spent waiting for a slot, another backup or other guests. */
+/** How long an unfinished step of an archive may still be running its task. */
+const ARCHIVE_STEP_MS = 4 * 3_600_000;
+
+/**
+ * The time (ms) between `from` and `until` that steps spent waiting for a slot, another backup or other guests, or
+ * archiving an original while the guest kept running.
+ */
 function waitedBetweenMs(steps: Operation['steps'], from: number, until: number): number {
+  const isArchiving = (name: string): boolean => name === ARCHIVE_STEPS.create || name === ARCHIVE_STEPS.test;
   return steps
-    .filter(({ name }) => name.startsWith('wait for '))
-    .map(({ startedAt, endedAt }) => Math.min(endedAt ?? startedAt, until) - Math.max(startedAt, from))
+    .filter(({ name }) => name.startsWith('wait for ') || isArchiving(name))
+    .map(({ name, startedAt, endedAt }) => {
+      const end = endedAt ?? startedAt + (isArchiving(name) ? ARCHIVE_STEP_MS : 0);
+      return Math.min(end, until) - Math.max(startedAt, from);
+    })
     .reduce((sum, ms) => sum + Math.max(ms, 0), 0);
 }

@@ -15,6 +15,8 @@ export interface RemovalBatch {
   readonly first?: Step;
   /** The removals in their order. */
   readonly each: readonly { readonly name: string; readonly run: Step['run'] }[];
+  /** Steps after the removals. They fail independently too. */
+  readonly last?: readonly Step[];
 }
 
 export interface RemovalResult {
@@ -31,23 +33,32 @@ export interface RemovalResult {
 export async function removeEach(
   context: ActContext,
   guest: ProtectedGuest,
-  { kind, reason, what, verb, first, each }: RemovalBatch,
+  { kind, reason, what, verb, first, each, last = [] }: RemovalBatch,
 ): Promise<RemovalResult> {
   const removed: string[] = [];
   const failures: string[] = [];
-  const steps = [...(first === undefined ? [] : [first.name]), ...each.map(({ name }) => `${verb} ${name}`)];
+  const steps = [
+    ...(first === undefined ? [] : [first.name]),
+    ...each.map(({ name }) => `${verb} ${name}`),
+    ...last.map(({ name }) => name),
+  ];
   const own = beginManualOperation(context, guest, { kind, reason, action: null }, { what, steps });
   const message = (): string => [`${removed.length} of ${each.length} ${verb}d`, ...failures].join('; ');
+  const attempt = async (name: string, step: Step): Promise<boolean> => {
+    try {
+      await runStep(own, step);
+      return true;
+    } catch (error) {
+      rethrowUnlessStepFailed(error, context.signal);
+      failures.push(`${name}: ${messageOf(error)}`);
+      return false;
+    }
+  };
   try {
     if (first !== undefined) await runStep(own, first);
     for (const { name, run } of each)
-      try {
-        await runStep(own, { name: `${verb} ${name}`, run });
-        removed.push(name);
-      } catch (error) {
-        rethrowUnlessStepFailed(error, context.signal);
-        failures.push(`${name}: ${messageOf(error)}`);
-      }
+      if (await attempt(name, { name: `${verb} ${name}`, run })) removed.push(name);
+    for (const step of last) await attempt(step.name, step);
   } catch (error) {
     if (context.signal?.aborted === true) endManualOperation(own, 'cancelled', message());
     throw error;

@@ -11,6 +11,7 @@ import type { Operation } from '../../model/operation.ts';
 import type { ActContext } from './context.ts';
 import { LockedError, withSubject } from '../../util/errors.ts';
 import { rehearsalJournals } from './journals.ts';
+import { phaseOf } from '../../model/phase.ts';
 
 /** Guests with a running operation or an unreadable journal, and the copies that are being created. */
 export function busyGuests(context: Pick<ActContext, 'operations' | 'inventory'>): {
@@ -35,7 +36,10 @@ export function busyGuests(context: Pick<ActContext, 'operations' | 'inventory'>
 }
 
 /** Whether a healthy guest is being moved, and the move is going as planned. */
-function isPlannedDowntime({ kind, data }: Operation): boolean {
+function isPlannedDowntime(op: Operation): boolean {
+  const { kind, action, data } = op;
+  // The guest keeps running while its original is archived, which may take hours.
+  if (action?.ownVmid?.archive !== undefined && phaseOf(op) === 'preparing') return false;
   const hasProblem = data.undoing !== null || data.failed !== null || data.waited !== undefined;
   return kind === 'failover' && data.detectedAt === null && data.verifiedAt === null && !hasProblem;
 }

@@ -1,7 +1,6 @@
 /** Deletes superseded copies, each with its own step in the journal. decide/leftovers/cleanup.ts decides which ones. */
 import { chooseBackup } from '../../decide/backups/choose.ts';
 import {
-  cleanupPlan,
   removableEntries,
   type CleanupEntry,
   type CleanupInput,
@@ -24,16 +23,14 @@ import { removeEach, type RemovalResult } from '../operation/batch-removal.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { notedAs, type StepNote } from '../../model/step-note.ts';
+import { releaseKeptArchive, type KeptArchive } from '../backup/kept-archives.ts';
 
 interface CleanupStrategy {
   readonly reason: string;
   /** Computes the plan. Called again before each deletion. */
   readonly plan: (context: ActContext, guest: ProtectedGuest) => Promise<CleanupPlan>;
-}
-
-/** The copies that could be deleted now, from a fresh observation. Throws InputError for a guest with `mode: off`. */
-export async function planManualCleanup(context: ActContext, guest: ProtectedGuest): Promise<CleanupPlan> {
-  return cleanupPlan(await observeForCleanup(context, guest));
+  /** The kept archives to release, and a node that can access each. */
+  readonly archives?: readonly KeptArchive[];
 }
 
 /** Makes a fresh observation for a cleanup plan. Throws InputError for a guest with `mode: off`. */
@@ -61,20 +58,23 @@ export async function observeForCleanup(context: ActContext, guest: ProtectedGue
     if (api !== undefined && view?.quorate === true && !view.standalone)
       replicationJobs.set(cluster, await api.inspect.replicationJobs({ signal: context.signal }));
   }
-  return { guest, copies, verdict, observation, inventory, state, backup, macs, now, replicationJobs };
+  return { guest, copies, verdict, observation, inventory, state, backup, now, replicationJobs };
 }
 
-/** Deletes these copies, oldest first, rechecking each. Throws errors that prevent the operation from starting. */
+/**
+ * Deletes these copies, oldest first, rechecking each, then releases the archives. Throws errors that prevent the
+ * operation from starting.
+ */
 export async function deleteSupersededCopies(
   context: ActContext,
   guest: ProtectedGuest,
   entries: readonly CleanupEntry[],
-  { reason = 'requested manually', plan = planManualCleanup }: Partial<CleanupStrategy> = {},
+  { reason, plan, archives = [] }: CleanupStrategy,
 ): Promise<RemovalResult> {
   return removeEach(context, guest, {
     kind: 'cleanup',
     reason,
-    what: `delete ${entries.map(({ old }) => copyName(old, guest.cluster)).join(', ')}`,
+    what: cleanupSummary(guest, entries, archives),
     verb: 'delete',
     first: { name: 'note its home', run: recordHome },
     each: entries
@@ -83,7 +83,26 @@ export async function deleteSupersededCopies(
         name: copyKey(old),
         run: (own, record) => deleteCopy(own, record, old, plan),
       })),
+    last: archives.map(({ node, volid }) => ({
+      name: `release ${volid}`,
+      run: (own) => releaseKeptArchive(own, node, volid),
+    })),
   });
+}
+
+/** `delete CT 1000101 on pve2 and release nas:backup/…`. */
+export function cleanupSummary(
+  { cluster }: ProtectedGuest,
+  entries: readonly CleanupEntry[],
+  archives: readonly KeptArchive[],
+  [deletion, release]: readonly [string, string] = ['delete', 'release'],
+): string {
+  return [
+    ...(entries.length === 0
+      ? []
+      : [`${deletion} ${entries.map(({ old }) => copyName(old, cluster)).join(', ')}`]),
+    ...(archives.length === 0 ? [] : [`${release} ${archives.map(({ volid }) => volid).join(', ')}`]),
+  ].join(' and ');
 }
 
 /** Records the guest's home node. Only the original and its successor show it, and they may be about to be deleted. */

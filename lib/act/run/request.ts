@@ -2,7 +2,7 @@
 import { assess, decide } from '../../decide/decide.ts';
 import type { Assessment } from '../../decide/decision-input.ts';
 import { homeOf, failbackHealthGate } from '../../decide/copies/home.ts';
-import { copyKey } from '../../decide/copies/names.ts';
+import { copyKey, copyName } from '../../decide/copies/names.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { decideBatch, guestsDownOn } from '../../decide/batch-request.ts';
 import type { Decision, Gate, FailoverRequest } from '../../model/decision.ts';
@@ -13,7 +13,7 @@ import { busyGuests } from '../operation/running.ts';
 import type { ActContext } from '../operation/context.ts';
 import { withDroppedSettings } from '../../decide/copies/dropped-settings.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
-import { decideOwnVmid } from '../copy/own-vmid.ts';
+import { decideOwnVmid, type OverwriteConsent } from '../copy/own-vmid.ts';
 import { applyObservation } from './update-state.ts';
 import { observe } from '../../observe/observe.ts';
 import { observeGuestsFresh, observeGuestFresh } from '../operation/observe-fresh.ts';
@@ -28,6 +28,9 @@ export async function decideRequest(
   return decideOn(context, guest, await observeGuest(context, guest, request.backup?.volid), request);
 }
 
+/** Whether a guest's failback may overwrite an original that may contain unique data; null: it may not. */
+export type ConsentOf = (guest: ProtectedGuest) => OverwriteConsent | null;
+
 export interface FailbackDecision {
   /** The current copy: `pve1/101@0`. */
   readonly current: string;
@@ -37,39 +40,50 @@ export interface FailbackDecision {
 }
 
 /** Decides on a failback. Throws BlockedError if the guest's home node is unknown, and InputError for `mode: off`. */
-export async function decideFailback(context: ActContext, guest: ProtectedGuest): Promise<FailbackDecision> {
+export async function decideFailback(
+  context: ActContext,
+  guest: ProtectedGuest,
+  consentOf: ConsentOf,
+): Promise<FailbackDecision> {
   const seen = await observeGuest(context, guest);
-  const route = failbackRoute(
-    guest,
-    assess(context.inventory, seen.observation, seen.state),
-    seen.observation,
-  );
-  const decision = await decideOn(context, guest, seen, failbackRequest(route));
-  return {
-    current: route.current,
-    home: route.home,
-    decision: route.isThere ? null : withFailbackGate(decision, route),
-  };
+  const found = assessmentOf(guest, assess(context.inventory, seen.observation, seen.state));
+  const route = failbackRoute(found, seen.observation, consentOf);
+  const { current, home } = route;
+  if (route.isThere) return { current, home, decision: null };
+  const decision = await decideOn(context, guest, seen, failbackRequest(route), consentOf);
+  return { current, home, decision: withFailbackGate(decision, route) };
 }
 
 /**
- * Decides on the failback of several guests, by priority, skipping those already on their home node. Throws like
- * `decideFailback`, before anything is done.
+ * Decides on the failback of several guests, by priority, skipping those already on their home node. `node`: selects
+ * only the guests with that home. Throws like `decideFailback`, before anything is done.
  */
 export async function decideFailbacks(
   context: ActContext,
   guests: readonly ProtectedGuest[],
+  consentOf: ConsentOf,
+  node?: Target,
 ): Promise<{ readonly atHome: readonly string[]; readonly decisions: readonly Decision[] }> {
   const seen = await observeGuests(context, guests);
-  const assessments = assess(context.inventory, seen.observation, seen.state);
-  const routes = guests.map((guest) => failbackRoute(guest, assessments, seen.observation));
+  const { observation } = seen;
+  const assessments = assess(context.inventory, observation, seen.state);
+  const routes = guests
+    .map((guest) => assessmentOf(guest, assessments))
+    .filter(
+      ({ guest, copies }) => node === undefined || homeOf(guest, copies, observation)?.node === node.node,
+    )
+    .map((found) => failbackRoute(found, observation, consentOf));
   const displaced = new Map(
     routes.filter(({ isThere }) => !isThere).map((route) => [route.guest.name, route]),
   );
   const failbackRequests = [...displaced.values()].map(
     (route) => [route.guest, failbackRequest(route)] as const,
   );
-  const decisions = await decideAll(context, seen, failbackRequests);
+  // The guests of one node return together, just as they left together.
+  const decisions = await decideAll(context, seen, failbackRequests, {
+    consentOf,
+    isLimited: node === undefined,
+  });
   return {
     atHome: routes.filter(({ isThere }) => isThere).map(({ guest }) => guest.name),
     decisions: decisions.map((decision) => {
@@ -86,15 +100,18 @@ interface FailbackRoute extends Omit<FailbackDecision, 'decision'> {
   readonly wanted: Gate;
 }
 
-function failbackRoute(
-  guest: ProtectedGuest,
-  assessments: readonly Assessment[],
-  observation: Observation,
-): FailbackRoute {
-  const { name } = guest;
+function assessmentOf({ name }: ProtectedGuest, assessments: readonly Assessment[]): Assessment {
   const found = assessments.find((a) => a.guest.name === name);
   if (found === undefined) throw new InputError(`${name} has mode: off in the inventory`);
-  const { copies, verdict } = found;
+  return found;
+}
+
+function failbackRoute(
+  { guest, copies, verdict }: Assessment,
+  observation: Observation,
+  consentOf: ConsentOf,
+): FailbackRoute {
+  const { name } = guest;
   const home = homeOf(guest, copies, observation);
   if (home === null)
     throw new BlockedError(
@@ -104,11 +121,13 @@ function failbackRoute(
       },
     );
   const { current } = copies;
+  const isOnNode = current?.cluster === home.cluster && current.node === home.node;
   return {
     guest,
     home,
     current: current === null ? '?' : copyKey(current),
-    isThere: current?.cluster === home.cluster && current.node === home.node,
+    // A guest that came home under a new vmid can still return to its own.
+    isThere: isOnNode && (current.vmid === guest.vmid || consentOf(guest) === null),
     wanted: failbackHealthGate(guest, verdict, home),
   };
 }
@@ -142,10 +161,11 @@ async function decideOn(
   guest: ProtectedGuest,
   seen: Snapshot,
   request: FailoverRequest,
+  consentOf?: ConsentOf,
 ): Promise<Decision> {
   const { inventory, runtime } = context;
   const { pendingCopies } = busyGuests(context);
-  const prepared = await withOwnVmid(context, guest, request, seen.observation);
+  const prepared = await withOwnVmid(context, guest, request, seen.observation, consentOf);
   const [decision] = decide({
     inventory,
     ...seen,
@@ -178,15 +198,17 @@ async function decideAll(
   context: ActContext,
   { observation, state }: Snapshot,
   failbackRequests: readonly (readonly [ProtectedGuest, FailoverRequest])[],
+  { consentOf, isLimited = true }: { readonly consentOf?: ConsentOf; readonly isLimited?: boolean } = {},
 ): Promise<Decision[]> {
   const { inventory, runtime } = context;
   const prepared = new Map<string, Awaited<ReturnType<typeof withOwnVmid>>>();
   for (const [guest, request] of failbackRequests)
-    prepared.set(guest.name, await withOwnVmid(context, guest, request, observation));
+    prepared.set(guest.name, await withOwnVmid(context, guest, request, observation, consentOf));
   const { busy, pendingCopies } = busyGuests(context);
   return decideBatch(
     { inventory, observation, state, now: runtime.clock.now(), busy, pendingCopies },
     new Map([...prepared].map(([name, { request }]) => [name, request])),
+    { isLimited },
   ).map((decision) =>
     withVmidAndSettings(context, decision, prepared.get(decision.container)?.gate ?? null, {
       observation,
@@ -217,10 +239,11 @@ async function withOwnVmid(
   guest: ProtectedGuest,
   request: FailoverRequest,
   observation: Observation,
+  consentOf: ConsentOf | undefined,
 ): Promise<{ readonly request: FailoverRequest; readonly gate: Gate | null }> {
   const { mode, to } = request;
   if (mode !== 'planned' || to === undefined) return { request, gate: null };
-  const home = await decideOwnVmid(context, guest, to, observation);
+  const home = await decideOwnVmid(context, guest, { to, consent: consentOf?.(guest) ?? null }, observation);
   if (home === null) return { request, gate: null };
   return { request: home.own === null ? request : { ...request, ownVmid: home.own }, gate: home.gate };
 }
@@ -233,8 +256,32 @@ function withVmidAndSettings(
   { observation, state }: Snapshot,
 ): Decision {
   const guest = inventory.guests[decision.container];
+  // For a guest on its home node, this gate explains more than the lack of another target.
+  if (gate?.ok === false)
+    return stopAt(decision, 'blocked', gate, [
+      ...decision.gates.filter((other) => other.gate !== 'target'),
+      gate,
+    ]);
   if (guest === undefined || decision.kind !== 'failover') return decision;
   const copies = copiesOf(guest, observation, state.containers[guest.name]);
-  const gates = gate === null ? decision.gates : [...decision.gates, gate];
-  return withDroppedSettings({ ...decision, gates }, guest, copies, observation);
+  return withDroppedSettings(
+    gate === null ? decision : withVmidGate(decision, gate),
+    guest,
+    copies,
+    observation,
+  );
+}
+
+/** The reason is all that a prompt shows, so it also gets what happens to the original. */
+function withVmidGate(decision: Decision, gate: Gate): Decision {
+  const { over = null, archive, advice = [] } = decision.action?.ownVmid ?? {};
+  const why = [
+    over === null || archive === undefined
+      ? decision.why
+      : `archive ${copyName(over)} and verify that archive, then ${decision.why}, overwriting it`,
+    ...(decision.action?.ownVmid === undefined
+      ? [[gate.evidence, gate.flip ?? []].flat().join('; ')]
+      : advice),
+  ].join('; ');
+  return { ...decision, why, gates: [...decision.gates, gate] };
 }

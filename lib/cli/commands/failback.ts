@@ -1,15 +1,19 @@
 /** `proxwarden failback`: moves guests back to their home nodes. */
-import { decideFailback, decideFailbacks } from '../../act/run/request.ts';
+import { decideFailback, decideFailbacks, type ConsentOf } from '../../act/run/request.ts';
 import { printOut } from '../terminal/print.ts';
 import type { Invocation } from '../command.ts';
-import { moveGuest, type MoveArgs } from '../move/move.ts';
+import { isActionable, moveGuest } from '../move/move.ts';
 import { moveSeveral } from '../move/move-several.ts';
 import { refuseBusy } from '../../act/operation/running.ts';
 import { UsageError } from '../arguments/usage-errors.ts';
 import { requireGuest, openSession, type Session } from '../session.ts';
-import { EXIT, type ExitCode } from '../../util/errors.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { prompterFor, type Prompter } from '../terminal/prompt.ts';
+import { resolveNodeKey } from '../../decide/begin-suspension.ts';
+import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
+import { parseNodeKey } from '../../model/cluster/node-key.ts';
+import type { Decision } from '../../model/decision.ts';
 import { toJson } from '../../tell/formats/json.ts';
+import { wrapLines } from '../../tell/formats/wrap.ts';
 import { listed } from '../../util/text.ts';
 import type { CommonArgs } from '../directories.ts';
 
@@ -17,18 +21,37 @@ interface FailbackArgs extends CommonArgs {
   readonly dryRun: boolean;
   readonly yes: boolean;
   readonly names: readonly string[];
+  readonly node: string | undefined;
+  readonly originalVmid: boolean | undefined;
+  readonly keepOriginal: boolean | undefined;
+  readonly acceptLoss: string | undefined;
 }
 
 export async function runFailback(args: FailbackArgs, invocation: Invocation): Promise<ExitCode> {
+  const names = [...new Set(args.names)];
+  const [name, second] = names;
+  if (name === undefined && args.node === undefined)
+    throw new UsageError('missing argument; usage: proxwarden failback NAME, or --node NODE');
+  if (name !== undefined && args.node !== undefined)
+    throw new InputError('--node selects all guests of that node, so it cannot be combined with guest names');
+  if (args.acceptLoss !== undefined && names.length !== 1)
+    throw new InputError('--accept-loss applies to a single guest', {
+      hint: 'run `proxwarden failback NAME --accept-loss …` for each guest',
+    });
+  const isInteractive = !args.yes && !args.json && (invocation.io.tty || invocation.asker !== undefined);
+  const asker = isInteractive ? prompterFor(invocation) : null;
+  const consentOf = consentFrom(args, asker !== null);
   const session = await openSession(args, invocation, { steps: true });
   try {
-    const guests = [...new Set(args.names)].map((name) => requireGuest(session.inventory, name));
-    const [guest, second] = guests;
-    if (guest === undefined) throw new UsageError('missing argument; usage: proxwarden failback NAME');
-    if (second !== undefined) return await several(session, guests, args);
+    if (name === undefined || second !== undefined)
+      return await several(session, { ...args, names }, consentOf, asker);
+    const guest = requireGuest(session.inventory, name);
     refuseBusy(session, guest);
-    const { decision, home, current } = await decideFailback(session, guest);
-    if (decision !== null) return await moveGuest(session, { guest, decision }, args);
+    const { decision, home, current } = await decideFailback(session, guest, consentOf);
+    if (decision !== null) {
+      await confirm(session, [decision], args.dryRun ? null : asker);
+      return await moveGuest(session, { guest, decision }, { ...args, yes: true });
+    }
     await session.reporter.end();
     printOut(
       invocation.io,
@@ -42,16 +65,62 @@ export async function runFailback(args: FailbackArgs, invocation: Invocation): P
   }
 }
 
+/** A flag comes first, then the inventory. Without either, only the answer to a prompt is consent. */
+function consentFrom({ originalVmid, keepOriginal, acceptLoss }: FailbackArgs, willAsk: boolean): ConsentOf {
+  const acceptedLosses = (acceptLoss ?? '').split(/[\s,]+/).filter((name) => name !== '');
+  return ({ failback }) => {
+    const byDefault = failback === undefined ? willAsk : failback === 'original-vmid';
+    const isGiven = acceptedLosses.length > 0 || (originalVmid ?? (keepOriginal !== true && byDefault));
+    return isGiven ? { acceptedLosses } : null;
+  };
+}
+
 async function several(
   session: Session,
-  guests: readonly ProtectedGuest[],
-  args: MoveArgs,
+  args: FailbackArgs,
+  consentOf: ConsentOf,
+  asker: Prompter | null,
 ): Promise<ExitCode> {
-  const { atHome, decisions } = await decideFailbacks(session, guests);
-  const { io } = session.invocation;
+  const { inventory, state, invocation } = session;
+  const { io } = invocation;
+  const node =
+    args.node === undefined ? undefined : parseNodeKey(resolveNodeKey(inventory, state.read(), args.node));
+  const guests =
+    node === undefined
+      ? args.names.map((name) => requireGuest(inventory, name))
+      : Object.values(inventory.guests).filter(
+          ({ cluster, mode }) => cluster === node.cluster && mode === 'protect',
+        );
+  const { atHome, decisions } = await decideFailbacks(session, guests, consentOf, node);
   if (atHome.length > 0 && !args.json) printOut(io, `already on the home node: ${listed(atHome)}`);
-  if (decisions.length > 0) return moveSeveral(session, { decisions }, args);
+  if (decisions.length > 0) {
+    await confirm(session, decisions, args.dryRun ? null : asker);
+    return moveSeveral(session, { decisions }, { ...args, yes: true });
+  }
   await session.reporter.end();
   if (args.json) io.out(toJson({ operations: [], left: [] }));
+  else if (atHome.length === 0)
+    printOut(io, `nothing to fail back: no protected guest has its home on ${node?.node ?? ''}`);
   return EXIT.ok;
+}
+
+/** Asks once for all guests. Throws InputError if the operator declines. */
+async function confirm(
+  { invocation: { io } }: Session,
+  decisions: readonly Decision[],
+  asker: Prompter | null,
+): Promise<void> {
+  const moving = decisions.filter(isActionable);
+  if (asker === null || moving.length === 0) return;
+  const plans = moving.map(
+    ({ container, why, action }) =>
+      `${container}${action?.stopped === undefined ? ' will be down during this move' : ''}:\n  ${why}`,
+  );
+  if (await asker.confirm(`${wrapLines(plans.join('\n'), io.columns)}\nContinue?`)) return;
+  const overwrites = moving.some(({ action }) => action?.ownVmid?.archive !== undefined);
+  throw new InputError('nothing was done', {
+    hint: overwrites
+      ? 'add --keep-original to use a new vmid instead, or --dry-run to see the preconditions'
+      : 'add --dry-run to see the plan and its preconditions',
+  });
 }

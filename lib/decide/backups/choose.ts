@@ -14,6 +14,7 @@ import {
   isSameBackup,
   storagePosition,
 } from '../../model/inventory/backup-storages.ts';
+import { isKeptArchive, KEPT_ARCHIVE_REASON } from '../../model/copies/kept-archive.ts';
 
 /** The clocks of the host and the cluster may differ by this much before a backup counts as from the future. */
 export const CLOCK_SLACK_MS = 60_000;
@@ -169,6 +170,7 @@ function integrityProblem(backup: BackupView, { guest, now, named }: BackupRules
   if (!backupStoragesIn(guest, backup.cluster).includes(backup.storage))
     return never(`not on ${backupStoragesText(guest, backup.cluster)}`);
   if (backup.unfinished !== null) return never(`incomplete (${backup.unfinished})`);
+  if (isKeptArchive(backup.notes) && named === undefined) return never(KEPT_ARCHIVE_REASON);
   // An operator may deliberately name a damaged backup.
   if (backup.damaged !== null && named === undefined)
     return never(`damaged, so restores fail (${backup.damaged})`);

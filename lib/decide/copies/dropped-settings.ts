@@ -29,7 +29,9 @@ export function withDroppedSettings(
   const { action } = decision;
   if (action?.mode !== 'planned') return decision;
   const { target, from } = action;
-  const last = superseded.find(({ cluster, node }) => cluster === target.cluster && node === target.node);
+  const last =
+    action.ownVmid?.over ??
+    superseded.find(({ cluster, node }) => cluster === target.cluster && node === target.node);
   const before = last && detailOfCopy(observation, last)?.config;
   const now = detailOfCopy(observation, from)?.config;
   if (before === undefined || now === undefined) return decision;
@@ -39,7 +41,7 @@ export function withDroppedSettings(
 }
 
 /** `now`: the config that will be restored. Only root's restore keeps raw lines. */
-function droppedSettings(
+export function droppedSettings(
   before: ArchivedConfig,
   now: ArchivedConfig,
   { restoreVia, acceptLoss }: ProtectedGuest['failover'],

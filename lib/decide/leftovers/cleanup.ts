@@ -1,6 +1,7 @@
 /**
  * Decides which superseded copies an operator may delete, and explains why the others stay (rule 2). Pure. Nothing is
- * deleted unless the current copy has been in service for seven days, is healthy, and has its own usable backup.
+ * deleted unless the current copy is healthy, has its own usable backup, and has been in service for seven days (unless
+ * the operator skips that wait).
  */
 import { storageOf } from '../../model/cluster/volid.ts';
 import { guestLabel, isHaSidOf, guestCommand } from '../../model/cluster/guest-kind.ts';
@@ -16,11 +17,11 @@ import type { Mount } from '../../model/cluster/guest-config.ts';
 import { isSameLocation } from '../copies/clusters-and-vmids.ts';
 import { tookOverFrom, type Copies } from '../copies/find-copies.ts';
 import { copyName } from '../copies/names.ts';
-import { lineageMatchesGuest, isRetired } from '../../model/copies/lineage.ts';
+import { lineageMatchesGuest, isRetired, parseLineage } from '../../model/copies/lineage.ts';
 import type { ClusterView, GuestDetail } from '../../model/cluster/observation.ts';
 import type { Gate, Copy, Verdict } from '../../model/decision.ts';
 import { proofOf } from '../proof/proof.ts';
-import { macMismatch } from '../backups/identity.ts';
+import { identifiersOf, whyLeftAlone } from '../copies/identity.ts';
 import { allCopies } from '../copies/find-copies.ts';
 import { backupStoragesText } from '../../model/inventory/backup-storages.ts';
 import { summarizeRejections } from '../backups/choose.ts';
@@ -31,8 +32,6 @@ export const CLEANUP_AFTER_MS = 7 * 24 * 3_600_000;
 export interface LeftoverInput extends Situation {
   readonly guest: ProtectedGuest;
   readonly copies: Copies;
-  /** The guest's MAC addresses; empty: unknown. */
-  readonly macs: readonly string[];
 }
 
 export interface CleanupInput extends LeftoverInput {
@@ -91,7 +90,7 @@ function cleanupGates(input: CleanupInput): Gate[] {
     return [fail('current', `${name} has not been failed over`, 'there is nothing to clean up')];
   const itsName = copyName(current);
   const obstacles = [...problems, ...pending.map((p) => `${copyName(p)} is an unfinished copy`)];
-  const age = now - current.since;
+  const age = Math.max(now - current.since, 0);
   const readable = detailOfCopy(observation, current) !== undefined;
   return [
     obstacles.length === 0
@@ -102,7 +101,7 @@ function cleanupGates(input: CleanupInput): Gate[] {
       : fail(
           'age',
           `${itsName} has been the current copy for ${formatSpan(age)}; older copies are kept for ${formatDuration(afterMs)}`,
-          `wait for ${formatUntil(current.since + afterMs, now)}`,
+          `wait for ${formatUntil(current.since + afterMs, now)}, or run \`proxwarden cleanup ${name} --now\``,
         ),
     verdict.kind === 'healthy' && readable
       ? pass('service', verdict.reason)
@@ -159,35 +158,39 @@ export function whyNotRemovable(input: LeftoverInput, old: Copy): string | null 
   if (detail.protection)
     return `it is protected; run \`${guestCommand(old, 'set', '--protection 0')}\` on ${old.node}`;
   if (detail.template) return 'it is a template';
-  return whyOwnershipUnproven(input, view, old, detail) ?? sharedDiskProblem(input, old);
+  return whyOwnershipUnproven(input, old, detail) ?? sharedDiskProblem(input, old);
 }
 
 /**
- * Why `old` is not proven to be an old copy of this guest. Copies have their own lineage line. An original is named in
- * a copy's line or, if that copy was deleted, is marked as retired; it must also have the guest's MAC addresses.
+ * Why `old` is not proven to be an old copy of this guest. It must pass the rule for what a guest is. An original has no
+ * lineage line, so a copy's line must name it or, if that copy was deleted, it must be marked as retired.
  */
 function whyOwnershipUnproven(
-  { guest, macs, observation }: LeftoverInput,
-  view: ClusterView,
+  { guest, observation, state }: LeftoverInput,
   old: Copy,
   detail: GuestDetail,
 ): string | null {
-  const at = { cluster: view.cluster, node: old.node, vmid: old.vmid };
-  if (view.lineages.some((l) => l.line.container === guest.name && lineageMatchesGuest(l.line, at)))
-    return null;
-  if (old.epoch > 0) return `its notes have no lineage line that marks it as a copy of ${guest.name}`;
+  // The placeholder of an interrupted failback has no disk and no MAC address, only its own lineage line.
+  const line = parseLineage(detail.description);
+  const hasOwnLine = line?.container === guest.name && lineageMatchesGuest(line, old);
+  if (hasOwnLine && detail.config.mounts.length === 0) return null;
+  const subject = { guest, observation, record: state.containers[guest.name] };
+  const other = whyLeftAlone(subject, old);
+  if (other !== null || hasOwnLine) return other;
+  if (identifiersOf(subject).macs.length === 0)
+    return `it cannot be matched to ${guest.name} because no MAC address is known`;
+  if (old.epoch > 0) return null;
   const named = Object.values(observation.clusters).some(({ cluster, lineages }) =>
     lineages.some(
-      ({ node, vmid, line }) =>
-        line.container === guest.name &&
-        tookOverFrom(line, old) &&
-        lineageMatchesGuest(line, { cluster, node, vmid }),
+      ({ node, vmid, line: next }) =>
+        next.container === guest.name &&
+        tookOverFrom(next, old) &&
+        lineageMatchesGuest(next, { cluster, node, vmid }),
     ),
   );
-  if (!named && !isRetired(detail))
-    return `no lineage line names ${copyName(old)} as the replaced guest; if it is the original, delete it manually`;
-  if (macs.length === 0) return `it cannot be matched to ${guest.name} because no MAC address is known`;
-  return macMismatch(detail.macs, macs);
+  return named || isRetired(detail)
+    ? null
+    : `no lineage line names ${copyName(old)} as the replaced guest; if it is the original, delete it manually`;
 }
 
 const VOLUME_OWNER = /(?:^|[:/])(?:vm|subvol|basevol|base)-(\d+)-/;

@@ -222,7 +222,7 @@ function blocker(what: string, cause?: Blocker['cause']): Blocker {
 /** Why a node cannot be used at all, for example because it does not exist or is unreachable. */
 function nodeBlocker(
   target: Target,
-  { guest, current, observation, state = { maintenance: {} } }: PlacementInput,
+  { guest, current, observation, vmidIn, state = { maintenance: {} } }: PlacementInput,
 ): Blocker | null {
   if (!clustersOf(guest, undefined).includes(target.cluster))
     return {
@@ -234,7 +234,8 @@ function nodeBlocker(
       what: 'failover.identity: same-vmid only works within one cluster',
       fix: `set failover.identity: new-vmid for ${guest.name}`,
     };
-  if (target.cluster === current.cluster && target.node === current.node)
+  const regainsVmid = current.vmid !== guest.vmid && vmidIn(guest.cluster) === guest.vmid;
+  if (target.cluster === current.cluster && target.node === current.node && !regainsVmid)
     return blocker('the guest is already on this node', 'current-node');
   const view = observation.clusters[target.cluster];
   // The surviving node of two regains quorum before the copy is created.

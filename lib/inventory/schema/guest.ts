@@ -238,6 +238,12 @@ const commonShape = {
       'Deletes old copies once the current copy is this old (at least 7d). Applies only to copies that a move stopped and fully backed up, and that are unchanged since. Default never.',
     )
     .meta({ written: ['7d', 'never'] }),
+  failback: z
+    .enum(['original-vmid', 'keep-original'])
+    .optional()
+    .describe(
+      'What `failback` does with an original that may contain unique data. original-vmid: archive it, and return the guest to its vmid. keep-original: use a new vmid. Default: propose original-vmid in a terminal, otherwise keep-original.',
+    ),
   ...drillAndStandbyShape,
   backup: backup.optional().describe('Backup settings.'),
   hooks: hooks.optional().describe('The guest’s hooks. Each list replaces the inherited one.'),

@@ -49,16 +49,16 @@ export function tempDirectory(storages: Storages, storage: StorageSpec, vmid: nu
 
 /**
  * Throws if the guest's backups have reached the storage's retention limit and the call has `remove=0`. Proxmox then
- * refuses another backup (from its source; not measured).
+ * refuses another unprotected backup (from its source; not measured).
  */
 export function demandBackupSlot(
   { storages }: World,
   storage: StorageSpec,
   vmid: number,
-  remove: boolean,
+  { remove, protected: isProtected }: Pick<VzdumpRequest, 'remove' | 'protected'>,
 ): void {
   const most = retention(storage);
-  if (most === null || remove || unprotected(storages, storage, vmid).length < most) return;
+  if (most === null || remove || isProtected || unprotected(storages, storage, vmid).length < most) return;
   throw new BackupFailure(
     `There is a max backup limit of ${most} enforced by the target storage or the vzdump parameters. Either increase the limit or delete old backups.`,
   );

@@ -100,7 +100,7 @@ export class Vzdump {
       const at = Math.floor(core.now() / 1000) * 1000;
       try {
         if (owner === null) throw new BackupFailure(`unable to find VM '${vmid}'`);
-        demandBackupSlot(this.#world, storage, vmid, request.remove);
+        demandBackupSlot(this.#world, storage, vmid, request);
         worker.log(`INFO: Starting Backup of VM ${vmid} (${guests.kindOf(vmid)})`);
         worker.log(`INFO: Backup started at ${logStamp(at)}`);
         const save = { lxc: backUpLxc, qemu: backUpVm }[guests.kindOf(vmid)];

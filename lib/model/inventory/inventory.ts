@@ -127,6 +127,8 @@ export interface ProtectedGuest {
   readonly nodeGraceMs: number;
   /** Older copies without unique data are removed once the current copy is this old; null or undefined: never. */
   readonly cleanupMs?: number | null | undefined;
+  /** Whether a failback archives and overwrites an original with unique data; undefined: a terminal proposes it. */
+  readonly failback?: 'original-vmid' | 'keep-original' | undefined;
   /**
    * How often check-and-failover runs a test restore; null or undefined: never. `between`: minutes of the day; null:
    * at any time.

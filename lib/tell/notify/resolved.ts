@@ -40,7 +40,7 @@ export function resolutionOf(key: string, title: string, { up, open }: Present):
       return up.has(subject) ? resolved(`${name} is stable`) : otherwise;
     case 'off':
       return up.has(subject)
-        ? { ...resolved(nodeIsBackTitle(node)), next: failbackAdvice('GUEST') }
+        ? { ...resolved(nodeIsBackTitle(node)), next: failbackAdvice(`--node ${subject}`) }
         : otherwise;
     case 'distrusted':
       return resolved(`the fence device of ${node} is no longer distrusted`);

@@ -42,7 +42,12 @@ export function cleanupRows(plan: CleanupPlan, only: readonly number[]): Cleanup
 }
 
 /** The table, the gates that apply to all copies, and commands to inspect the disks first. */
-export function cleanupText(plan: CleanupPlan, rows: readonly CleanupRow[], columns: number): string {
+export function cleanupText(
+  plan: CleanupPlan,
+  rows: readonly CleanupRow[],
+  columns: number,
+  archives: readonly { readonly volid: string }[] = [],
+): string {
   const gates = plan.gates.map(
     ({ gate, ok, evidence, flip }) =>
       `  ${ok ? 'pass' : 'FAIL'}  ${gate.padEnd(7)}  ${evidence}${ok || flip === null ? '' : `\n        to fix: ${flip}`}`,
@@ -82,5 +87,9 @@ export function cleanupText(plan: CleanupPlan, rows: readonly CleanupRow[], colu
       : [
           `  deleting a copy also removes its firewall rules and permissions (${toDelete.map((r) => `/vms/${r.vmid}`).join(', ')}); its backups remain, and its vmid stays in backup and replication jobs`,
         ]),
+    ...archives.map(
+      ({ volid }) =>
+        `  release  ${volid}, the kept archive of the original; the storage's retention may then delete it, so first recover what you need`,
+    ),
   ].join('\n');
 }

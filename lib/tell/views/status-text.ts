@@ -39,6 +39,8 @@ export interface Status {
   readonly notCovered: readonly { readonly container: string; readonly text: string }[];
   /** Guests that can fail back, because their home node (`cluster/node`) is online again. */
   readonly homeIsBack: readonly { readonly container: string; readonly home: string }[];
+  /** The protected archives of originals that a failback has replaced. */
+  readonly keptArchives: readonly { readonly container: string; readonly volid: string }[];
   /** The results of the guests' last test restores (`drill`). */
   readonly drilled: readonly (DrillHistory & { readonly container: string; readonly text: string })[];
   /** Stopped copies that a failover can start. */
@@ -69,6 +71,10 @@ export function statusNotes(status: Status, brief = false): string[] {
     ...(status[INTERNAL]?.unprotected ?? []),
     ...notCovered.map(({ text }) => text),
     ...homeNotes(homeIsBack),
+    ...status.keptArchives.map(
+      ({ container, volid }) =>
+        `${container}: the original's data is kept in ${volid}; to release it, run \`proxwarden cleanup ${container} --now\``,
+    ),
     ...drilled.map(({ container, text }) => `${container}: ${text}`),
     ...standbyNotes(standbys, at),
     ...(limits.withinHour < limits.failoversPerHour

@@ -79,7 +79,7 @@ export const lifecycle = new Sequence('lifecycle', {}, async (t) => {
   });
 
   await step('failback beside the original, which has data of its own', async () => {
-    await proxwarden.run('failback web --yes');
+    await proxwarden.run('failback web --keep-original --yes');
     assert.notEqual((await web.expect({ node: home, marker: 'on the copy' })).vmid, web.vmid);
     assert.ok((await vmids()).includes(web.vmid));
   });

@@ -98,8 +98,9 @@ export const pair = new Sequence('pair', { topologies: ['standalone'] }, async (
 
   await step('failback', async () => {
     await proxwarden.run('failback web --yes');
-    assert.equal(await onboot(await web.expect({ node: home, marker: 'on the copy' })), 1);
+    assert.equal(await onboot(await web.expect({ ...original, marker: 'on the copy' })), 1);
     await untilHealthy();
+    await proxwarden.run('cleanup web --now --yes web');
   });
 
   await step('uninstall --cluster', async () => {

@@ -265,7 +265,8 @@ export class Rules {
       others.every((other) => {
         const since = this.#ranSince.get(placeOf(other)) ?? Infinity;
         const backups = this.#labs.backups().filter((b) => b.vmid === other.vmid);
-        return this.#clock.now() - since >= SEVEN_DAYS_MS && backups.length > 0;
+        const waitMs = runner.command.includes(' --now') ? 0 : SEVEN_DAYS_MS;
+        return this.#clock.now() - since >= waitMs && backups.length > 0;
       })
     );
   }

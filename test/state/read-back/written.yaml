@@ -135,3 +135,7 @@
 'rehearsal: remove backups in cellar': pair-rehearsed
 'reconcile: read back': pair-fence-on
 'warning of verify': check-never-passed
+'failover: archive original': failback-archive-fails
+'failover: test archive': failback-archive-fails
+'failover: delete test copy': failback-archive-fails
+'failover: release archive': failback-archive-fails

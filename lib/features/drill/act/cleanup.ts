@@ -9,16 +9,13 @@ import type { StepRecord } from '../../../model/operation.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import { recordDrillResult } from '../../../state/drill-results.ts';
 import { readCopy, type AttemptCopy } from '../../../act/copy/restore-once.ts';
-import { isBareVm } from '../../../decide/copies/half-restored.ts';
-import { isInterruptedRestore, startedRestoreStep } from '../../../act/copy/interrupted-restore.ts';
 import { mayBeBackupLock } from '../../../model/cluster/backup-lock.ts';
 import { removeBackupLock } from '../../../act/original/backup-lock.ts';
 import { cleanUpInterrupted, type CleanupScope } from './interrupted-operations.ts';
-import { cleanUpOrDefer, discardPartialCopy } from '../../../act/copy/partial-copy.ts';
-import { removeCopy, removePartialVm, type CopyRemoval } from '../../../act/copy/remove.ts';
+import { cleanUpOrDefer } from '../../../act/copy/partial-copy.ts';
+import { removeTestCopy } from '../../../act/copy/remove-test-copy.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
 import { endManualOperation } from '../../../act/operation/manual-operation.ts';
-import { setConfig } from '../../../act/operation/read-back.ts';
 import { quorateApi, type OperationContext } from '../../../act/operation/steps.ts';
 import { runTask } from '../../../act/operation/task.ts';
 import { drillJournals } from '../../../act/operation/journals.ts';
@@ -99,33 +96,6 @@ export async function stopTestCopy(
     issue: (api) => api.stop(there.node, copy.vmid, { signal }),
   });
   return `${guestLabel(copy)} stopped`;
-}
-
-/** Deletes a stopped copy if the operation created it and nobody has protected it. */
-export async function removeTestCopy(
-  context: OperationContext,
-  record: StepRecord,
-  copy: AttemptCopy,
-): Promise<StepNote> {
-  const { op } = context;
-  const isBroken = copy.type === 'qemu' && startedRestoreStep(context, copy)?.status !== 'done';
-  const left = isBroken ? await readCopy(context, await quorateApi(context, copy.cluster), copy) : null;
-  if (left !== null && isBareVm(left) && (await isInterruptedRestore(context, copy, left)))
-    return removePartialVm(context, record, copy, { endsWithNode: true });
-  const release: CopyRemoval['release'] = async (there, api) => {
-    if (!isDrillOf(there.description, op.id))
-      return there.lock === 'create'
-        ? discardPartialCopy(context, api, copy)
-        : `${guestLabel(copy)} on ${there.node} is kept because this test did not create it`;
-    if (!there.protection) return null;
-    // The archive's own protection is removed before the start.
-    if (op.steps.some(({ name, task }) => name === 'start' && task !== null))
-      return (op.data.remains = `${guestLabel(copy)} on ${there.node} is kept because its protection flag was set`);
-    await setConfig(context, api, there, { protection: false });
-    return null;
-  };
-  const instead = await removeCopy(context, record, { copy, release, endsWithNode: true });
-  return instead ?? `deleted the test copy ${guestLabel(copy)}`;
 }
 
 /** Cleans up after interrupted tests; with `seen`, also after those whose journal is lost. */

@@ -35,7 +35,7 @@ import { runTask } from '../../../act/operation/task.ts';
 import { cleanUpRefresh, isStandbyComplete, READ_BACK_STEP } from './cleanup.ts';
 import type { StandbyPlan } from './plan.ts';
 import { standbyRemovalStep } from './remove.ts';
-import { yieldingToFailover } from '../../drill/act/yield-to-failover.ts';
+import { yieldingToFailover } from '../../../act/operation/yield-to-failover.ts';
 
 /**
  * Executes a plan and describes the result. Throws BlockedError if a failover has started, and FailedError if the

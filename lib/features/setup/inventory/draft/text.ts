@@ -142,6 +142,7 @@ function defaults({ backupStorage, restoreStorage }: Draft): string {
       failureThreshold: 3,
       recoveryThreshold: 2,
       cleanup: '7d',
+      failback: 'original-vmid',
       backup: { storage: backupStorage.storage, maxAge: '26h' },
       failover: {
         auto: false,
@@ -164,6 +165,7 @@ function defaults({ backupStorage, restoreStorage }: Draft): string {
       'consecutive successful polls before a guest is healthy again',
     );
     at.inline(['defaults', 'cleanup'], 'delete old copies after this long, unless they contain unique data');
+    at.inline(['defaults', 'failback'], 'a failback archives the original and takes its vmid');
     at.inline(
       ['defaults', 'backup', 'storage'],
       reviewOr('storage that contains the backups', backupStorage.review),

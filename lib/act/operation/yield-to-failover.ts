@@ -1,8 +1,8 @@
-/** Stops a background restore as soon as a failover starts, which needs the node, the storage and the time. */
-import { ProxwardenError } from '../../../util/errors.ts';
-import type { StepRecord } from '../../../model/operation.ts';
-import { CancelledError } from '../../../act/operation/outcome.ts';
-import { quorateApi, type OperationContext } from '../../../act/operation/steps.ts';
+/** Stops a task that can wait as soon as a failover needs the guest, the node, the storage or the time. */
+import { ProxwardenError } from '../../util/errors.ts';
+import type { StepRecord } from '../../model/operation.ts';
+import { CancelledError } from './outcome.ts';
+import { quorateApi, type OperationContext } from './steps.ts';
 
 const POLL_INTERVAL_MS = 2_000;
 
@@ -14,7 +14,7 @@ export async function yieldingToFailover<T>(
   context: OperationContext,
   record: StepRecord,
   cluster: string,
-  failover: () => string | null,
+  failover: () => string | null | Promise<string | null>,
   work: () => Promise<T>,
 ): Promise<T> {
   const { clock } = context.runtime;
@@ -23,7 +23,7 @@ export async function yieldingToFailover<T>(
   const watch = async (): Promise<void> => {
     while (!over.signal.aborted) {
       const upid = record.task?.upid ?? null;
-      real = failover();
+      real = await failover();
       if (real !== null && upid !== null)
         return (await quorateApi(context, cluster)).stopTask(upid, { signal: over.signal });
       await clock.sleep(POLL_INTERVAL_MS, over.signal);

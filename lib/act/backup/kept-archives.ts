@@ -1,0 +1,90 @@
+/** Finds, records and releases a guest's kept archives (model/copies/kept-archive.ts). */
+import {
+  isKeptArchiveOf,
+  KEPT_ARCHIVE_REASON,
+  keptArchivesKey,
+  recordedArchives,
+} from '../../model/copies/kept-archive.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
+import { backupStoragesIn } from '../../model/inventory/backup-storages.ts';
+import { listBackupsViaNodes, nodesWithStorage } from '../../observe/backups.ts';
+import { archiveOf, storageOf } from '../../model/cluster/volid.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { ActContext } from '../operation/context.ts';
+import { setProtection } from '../operation/read-back.ts';
+import { quorateApi, type OperationContext } from '../operation/steps.ts';
+
+export interface KeptArchive {
+  readonly volid: string;
+  /** A node that can access the archive. */
+  readonly node: string;
+}
+
+/**
+ * Lists the guest's kept archives that are still protected, and corrects the record for the storages that it could
+ * read. An archive whose notes an operator has replaced is known from the record. Throws PveError.
+ */
+export async function findKeptArchives(
+  context: ActContext,
+  guest: ProtectedGuest,
+  view: ClusterView | undefined,
+): Promise<KeptArchive[]> {
+  const api = context.apis.get(guest.cluster);
+  if (api === undefined || view === undefined) return [];
+  const recorded = recordedArchives(context.state.read(), guest.name);
+  const found: KeptArchive[] = [];
+  const gone: string[] = [];
+  for (const storage of new Set([...backupStoragesIn(guest, guest.cluster), ...recorded.map(storageOf)])) {
+    const { nodes } = nodesWithStorage(view, storage);
+    if (nodes.length === 0) continue;
+    const { node, listed } = await listBackupsViaNodes(api, nodes, storage, context.signal, {
+      patient: true,
+    });
+    const volids = listed
+      .filter(
+        (each) => each.protected && (isKeptArchiveOf(each.notes, guest) || recorded.includes(each.volid)),
+      )
+      .map(({ volid }) => volid);
+    found.push(...volids.map((volid) => ({ volid, node })));
+    gone.push(...recorded.filter((volid) => storageOf(volid) === storage && !volids.includes(volid)));
+  }
+  const added = found.map(({ volid }) => volid).filter((volid) => !recorded.includes(volid));
+  if (added.length + gone.length > 0)
+    await updateRecord(context, guest, (before) => [
+      ...before.filter((volid) => !gone.includes(volid)),
+      ...added,
+    ]);
+  return found;
+}
+
+export function recordKeptArchive(context: OperationContext, volid: string): Promise<void> {
+  return updateRecord(context, context.guest, (before) => [...before, volid]);
+}
+
+/** Removes the protection. The archive stays until the storage's retention or an operator deletes it. Idempotent. */
+export async function releaseKeptArchive(
+  context: OperationContext,
+  node: string,
+  volid: string,
+): Promise<string> {
+  const { guest } = context;
+  const api = await quorateApi(context, guest.cluster);
+  await setProtection(context, api, { node, storage: storageOf(volid), volid }, false);
+  await updateRecord(context, guest, (before) => before.filter((other) => other !== volid));
+  return `${volid} is no longer protected`;
+}
+
+async function updateRecord(
+  { state, runtime }: ActContext,
+  { name }: ProtectedGuest,
+  change: (before: readonly string[]) => readonly string[],
+): Promise<void> {
+  await state.update((s) => {
+    const volids = [...new Set(change(recordedArchives(s, name)))].toSorted();
+    if (volids.length > 0) s.told[keptArchivesKey(name)] = volids.join('\n');
+    else delete s.told[keptArchivesKey(name)];
+    // Earlier versions that share the state don't know the notes, but never choose a backup on this list.
+    for (const volid of volids)
+      s.damagedBackups[archiveOf(volid)] ??= { at: runtime.clock.now(), why: KEPT_ARCHIVE_REASON };
+  });
+}

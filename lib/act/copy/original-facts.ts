@@ -1,0 +1,182 @@
+/** The fresh reads that decide whether an original may be overwritten although it may contain unique data. */
+import { backupSpaceProblem } from '../../decide/backups/fresh-backup.ts';
+import {
+  lossesOf,
+  protectionLimitProblem,
+  testPlaceOf,
+  whyArchiveIsStale,
+  type Loss,
+} from '../../decide/leftovers/archive-plan.ts';
+import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { diskUsedBy } from '../../model/cluster/guest-lookup.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
+import { storageOf } from '../../model/cluster/volid.ts';
+import { ARCHIVE_STEPS, UNVERIFIED } from '../../model/copies/kept-archive.ts';
+import type { Copy, OriginalArchive } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { Operation, StepRecord } from '../../model/operation.ts';
+import { listBackupsViaNodes } from '../../observe/backups.ts';
+import type { ActContext } from '../operation/context.ts';
+import { quorateApi } from '../operation/steps.ts';
+import { backupStoragesIn, backupStoragesText } from '../../model/inventory/backup-storages.ts';
+import { excludedFromBackup } from '../../decide/target/omissions.ts';
+
+export type JournaledArchive = NonNullable<Operation['data']['archive']>;
+
+/** An original and the copy that takes its place, each with its config. */
+export interface Replacement {
+  readonly guest: ProtectedGuest;
+  readonly view: ClusterView;
+  readonly original: Copy;
+  readonly config: ArchivedConfig;
+  readonly current: Copy;
+  readonly successor: ArchivedConfig;
+}
+
+export type ArchivePlan =
+  | (Pick<OriginalArchive, 'storage' | 'testOn'> & { readonly losses: readonly Loss[] })
+  | { readonly obstacle: string; readonly fix: string };
+
+/** Where the original can be archived and the archive tested, and what is lost even so. Throws PveError. */
+export async function planArchive(
+  context: ActContext,
+  replacement: Replacement,
+  observation: Observation,
+): Promise<ArchivePlan> {
+  const { guest, view, original } = replacement;
+  const { cluster, node } = original;
+  const earlier = await reusableArchive(context, guest, original);
+  let plan: ArchivePlan | undefined;
+  for (const storage of earlier === null ? backupStoragesIn(guest, cluster) : [storageOf(earlier.volid)]) {
+    if (!view.storages.some((each) => each.node === node && each.storage === storage && each.active))
+      continue;
+    const next = await planOn(context, replacement, observation, { storage, exists: earlier !== null });
+    if ('losses' in next) return next;
+    plan ??= next;
+  }
+  return (
+    plan ?? {
+      obstacle: `${node} cannot access ${backupStoragesText(guest, cluster)} to archive it`,
+      fix: `check \`pvesm status\` on ${node}`,
+    }
+  );
+}
+
+async function planOn(
+  context: ActContext,
+  replacement: Replacement,
+  { clusters }: Observation,
+  { storage, exists }: { readonly storage: string; readonly exists: boolean },
+): Promise<ArchivePlan> {
+  const { guest, view, original, config, current } = replacement;
+  const api = await quorateApi(context, original.cluster);
+  const [listed, definitions, losses] = await Promise.all([
+    listBackupsOf(context, original, storage),
+    api.inspect.storages({ signal: context.signal }),
+    readLosses(context, replacement, storage),
+  ]);
+  const definition = definitions.find((each) => each.storage === storage);
+  const limit = exists ? null : protectionLimitProblem(storage, definition?.maxProtected, listed);
+  if (limit !== null)
+    return {
+      obstacle: `its archive could not be protected, because ${limit}`,
+      fix: `remove the protection from a backup of ${guestLabel(original)} in Proxmox VE`,
+    };
+  const full = exists ? null : backupSpaceProblem(view, storage, original, listed);
+  if (full !== null)
+    return {
+      obstacle: `its archive would not fit, because ${storage} has ${full}`,
+      fix: `free space on ${storage}`,
+    };
+  const [backup = null] = listed
+    .filter(({ unfinished }) => unfinished === null)
+    .toSorted((a, b) => b.at - a.at);
+  const content = { backup, rootUsed: diskUsedBy(clusters[current.cluster], current) };
+  const testOn = testPlaceOf(guest, view, { original, config, content, backupStorage: storage });
+  // A backup server can verify the archive itself.
+  if (testOn !== null || definition?.type === 'pbs') return { storage, testOn, losses };
+  const what = 'the verification of its archive (no node has free space for a test restore)';
+  return { storage, testOn, losses: [...losses, { name: UNVERIFIED, what }] };
+}
+
+/** What an archive on that storage would lack. Throws PveError. */
+export async function readLosses(
+  context: ActContext,
+  { guest, original, config, successor }: Replacement,
+  storage: string,
+): Promise<Loss[]> {
+  const { signal } = context;
+  const { inspect } = await quorateApi(context, original.cluster);
+  const [snapshots, paths] = await Promise.all([
+    inspect.snapshots(original.node, original, { signal }),
+    inspect.excludedPaths(original.node, storage, { signal }),
+  ]);
+  const excluded = original.type === 'qemu' ? [] : excludedFromBackup({ paths, jobs: [] }, original, null);
+  return lossesOf({
+    guest,
+    original: { ...config, excluded },
+    successor,
+    snapshots: snapshots.map(({ name }) => name),
+  });
+}
+
+/** Why the archive does not contain the original as it is now; null: it does. Throws PveError. */
+export async function whyNotArchived(
+  context: ActContext,
+  original: Copy,
+  { volid, upid }: JournaledArchive,
+): Promise<string | null> {
+  const { signal } = context;
+  const { cluster, node, vmid } = original;
+  const api = await quorateApi(context, cluster);
+  const listed = (await listBackupsOf(context, original, storageOf(volid))).find(
+    (each) => each.volid === volid,
+  );
+  const archive = listed && { ...listed, config: (await api.archivedConfig(node, volid, { signal })).config };
+  // These come last, because the overwrite follows.
+  const [{ config }, tasks] = await Promise.all([
+    api.guestDetail(node, vmid, { signal }),
+    api.tasks(node, { vmid, since: 0 }, { signal }),
+  ]);
+  return whyArchiveIsStale({ original, config, archive, upid, tasks });
+}
+
+/** The archive of an earlier failback that did not finish, if the original is unchanged since. Throws PveError. */
+export async function reusableArchive(
+  context: ActContext,
+  { name }: ProtectedGuest,
+  original: Copy,
+): Promise<JournaledArchive | null> {
+  const archive = context.operations
+    .list()
+    .operations.findLast(
+      ({ container, action, data }) =>
+        container === name && data.archive !== undefined && action?.ownVmid?.over?.epoch === original.epoch,
+    )?.data.archive;
+  return archive !== undefined && (await whyNotArchived(context, original, archive)) === null
+    ? archive
+    : null;
+}
+
+/** The backups of a copy's vmid, as its node lists them. Throws PveError. */
+export async function listBackupsOf(
+  context: ActContext,
+  { cluster, node, vmid }: Pick<Copy, 'cluster' | 'node' | 'vmid'>,
+  storage: string,
+): Promise<BackupView[]> {
+  const api = await quorateApi(context, cluster);
+  const { listed } = await listBackupsViaNodes(api, [node], storage, context.signal, { patient: true });
+  return listed.filter((backup) => backup.vmid === vmid);
+}
+
+/** Whether the journal shows the archive as verified. */
+export function isArchiveVerified(op: Operation): boolean {
+  const test = testRecord(op);
+  return test?.status === 'done' && test.result === undefined;
+}
+
+export function testRecord({ steps }: Operation): StepRecord | undefined {
+  return steps.find(({ name }) => name === ARCHIVE_STEPS.test);
+}

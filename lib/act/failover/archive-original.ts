@@ -1,0 +1,232 @@
+/**
+ * The first steps of a failback over an original that may contain unique data: back it up, and verify that archive.
+ * The current copy keeps serving meanwhile. The overwrite checks their result again (copy/own-vmid.ts).
+ */
+import { guestLabel, storedKind } from '../../model/cluster/guest-kind.ts';
+import { withLinksDown } from '../../model/cluster/nets.ts';
+import { heldAt } from '../../model/cluster/privileges.ts';
+import { isUsbKey } from '../../model/cluster/resource-mappings.ts';
+import { DRILL_POOL } from '../../model/cluster/roles.ts';
+import { isPbsSnapshot, storageOf } from '../../model/cluster/volid.ts';
+import { DRILL_TAG, drillDescription, drillVmid, testCopyText } from '../../model/copies/drill.ts';
+import { ARCHIVE_STEPS, keptArchiveNotes, UNVERIFIED } from '../../model/copies/kept-archive.ts';
+import type { Copy, FailoverAction, OriginalArchive } from '../../model/decision.ts';
+import type { StepRecord } from '../../model/operation.ts';
+import { warning, type StepNote } from '../../model/step-note.ts';
+import { BlockedError, FailedError, messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
+import { formatDuration } from '../../util/units.ts';
+import { waitingFor } from '../../util/waits.ts';
+import { createBackup } from '../backup/vzdump.ts';
+import { buildRestoreCall, usbOverrides } from '../copy/restore-call.ts';
+import { removeTestCopy } from '../copy/remove-test-copy.ts';
+import { CancelledError } from '../operation/outcome.ts';
+import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';
+import { runTask } from '../operation/task.ts';
+import { yieldingToFailover } from '../operation/yield-to-failover.ts';
+import { recordKeptArchive, releaseKeptArchive } from '../backup/kept-archives.ts';
+import { listBackupsOf, reusableArchive, testRecord } from '../copy/original-facts.ts';
+import { backupOmissions } from '../../decide/target/omissions.ts';
+
+/** How long a backup server gets to verify a new snapshot, if there is no space for a test restore. */
+const SERVER_VERIFICATION_MS = 15 * 60_000;
+const POLL_INTERVAL_MS = 15_000;
+/** The current copy's node counts as failed after not responding for this long. */
+const SOURCE_SILENCE_MS = 45_000;
+
+export function archiveStepNames({ ownVmid }: FailoverAction): string[] {
+  return ownVmid?.archive === undefined ? [] : Object.values(ARCHIVE_STEPS);
+}
+
+/** Archives the original if the action requires it. Throws if the original has to be kept. Idempotent. */
+export async function archiveOriginal(
+  context: OperationContext,
+  { from, ownVmid }: FailoverAction,
+): Promise<void> {
+  const { op } = context;
+  const { over: original = null, archive: plan } = ownVmid ?? {};
+  if (original === null || plan === undefined) return;
+  // While this operation runs, no failover can replace the current copy.
+  const whileServing = <T>(c: OperationContext, record: StepRecord, work: () => Promise<T>): Promise<T> =>
+    yieldingToFailover(c, record, original.cluster, sourceWatch(c, from), work);
+  await runStep(context, {
+    name: ARCHIVE_STEPS.create,
+    run: (c, r) => whileServing(c, r, () => createArchive(c, r, original, plan)),
+  });
+  const volid = op.data.archive?.volid;
+  if (volid === undefined) throw new FailedError(`the journal of ${op.id} names no archive`);
+  try {
+    // A failed test is not repeated after an interruption, because its copy may already count as deleted.
+    if (testRecord(op)?.status !== 'failed')
+      await runStep(context, {
+        name: ARCHIVE_STEPS.test,
+        run: (c, r) => whileServing(c, r, () => verifyArchive(c, r, { original, volid, plan })),
+      });
+  } catch (error) {
+    if (!(error instanceof CancelledError)) rethrowUnlessStepFailed(error, context.signal);
+  }
+  await runStep(context, {
+    name: ARCHIVE_STEPS.removeTestCopy,
+    run: (c, r) => deleteTestCopy(c, r, original),
+  });
+  const test = testRecord(op);
+  if (test?.status === 'done' || plan.acceptedLosses.includes(UNVERIFIED)) return;
+  // An archive that did not restore is useless, and would count toward the storage's limit of protected backups.
+  if (test?.task != null)
+    await runStep(context, {
+      name: 'release archive',
+      run: (c) => releaseKeptArchive(c, original.node, volid),
+    });
+  throw new BlockedError(
+    `${guestLabel(original)} is kept and nothing was stopped, because its archive ${volid} is not verified (${test?.note ?? ''}); repeat the failback, or run \`proxwarden failback ${op.container} --keep-original\` to move the guest under a new vmid, or \`proxwarden failback ${op.container} --accept-loss ${[...plan.acceptedLosses, UNVERIFIED].join(',')}\` to overwrite the original anyway`,
+  );
+}
+
+/** Returns a check that reports when the current copy's node has stopped responding. */
+function sourceWatch({ apis, runtime, signal }: OperationContext, from: Copy): () => Promise<string | null> {
+  const { clock } = runtime;
+  let respondedAt = clock.now();
+  return async () => {
+    if (clock.now() - respondedAt < POLL_INTERVAL_MS) return null;
+    if (await apis.get(from.cluster)?.nodeAnswers(from.node, { signal, timeoutMs: 3_000 }))
+      respondedAt = clock.now();
+    return clock.now() - respondedAt < SOURCE_SILENCE_MS
+      ? null
+      : `${from.node}, the node of the current copy, no longer responds`;
+  };
+}
+
+async function createArchive(
+  context: OperationContext,
+  record: StepRecord,
+  original: Copy,
+  { storage }: OriginalArchive,
+): Promise<string> {
+  const { op, guest } = context;
+  let archive = record.task === null ? await reusableArchive(context, guest, original) : null;
+  if (archive === null) {
+    const { volid } = await createBackup(context, record, {
+      ...original,
+      // The original is stopped. Unlike mode `stop`, this mode would not shut it down if somebody had just started it.
+      mode: 'snapshot',
+      purpose: 'before a failover',
+      archive: { storage, notes: keptArchiveNotes(guest.name, original) },
+    });
+    archive = { volid, upid: record.task?.upid ?? '' };
+  }
+  op.data.archive = archive;
+  await recordKeptArchive(context, archive.volid);
+  return `${archive.volid} contains ${guestLabel(original)}, and is protected`;
+}
+
+interface Verification {
+  readonly original: Copy;
+  readonly volid: string;
+  readonly plan: OriginalArchive;
+}
+
+async function verifyArchive(
+  context: OperationContext,
+  record: StepRecord,
+  { original, volid, plan: { testOn, acceptedLosses } }: Verification,
+): Promise<StepNote> {
+  const { runtime, signal } = context;
+  const mayWait = testOn === null && !acceptedLosses.includes(UNVERIFIED);
+  const until = runtime.clock.now() + (mayWait ? SERVER_VERIFICATION_MS : 0);
+  while (isPbsSnapshot(volid) && record.task === null) {
+    const listed = await listBackupsOf(context, original, storageOf(volid));
+    const result = listed.find((backup) => backup.volid === volid)?.verification;
+    if (result === 'ok') return 'the backup server has verified the archive';
+    if (result === 'failed') throw new FailedError('it has failed its verification on the backup server');
+    if (runtime.clock.now() >= until) break;
+    await waitingFor(`the verification of ${volid}`, runtime.clock.sleep(POLL_INTERVAL_MS, signal));
+  }
+  if (testOn !== null) return restoreForTest(context, record, { original, volid, ...testOn });
+  if (!mayWait) return { note: 'no node has free space for a test restore', result: 'skipped' };
+  throw new FailedError(
+    `no node has free space for a test restore, and the backup server did not verify it within ${formatDuration(SERVER_VERIFICATION_MS)}; start its verification there`,
+  );
+}
+
+/** Restores the archive as a test copy, which is never started. The restore reads all data and checks its checksums. */
+async function restoreForTest(
+  context: OperationContext,
+  record: StepRecord,
+  { original, volid, node, storage }: Omit<Verification, 'plan'> & NonNullable<OriginalArchive['testOn']>,
+): Promise<string> {
+  const { op, guest, signal } = context;
+  const { cluster } = original;
+  const api = await quorateApi(context, cluster);
+  const [{ config }, nets, privileges, { guests }] = await Promise.all([
+    api.archivedConfig(node, volid, { signal }),
+    api.nets(node, { volid }, { signal }),
+    api.inspect.privileges({ signal }),
+    api.resources({ signal }),
+  ]);
+  const vmid =
+    record.task?.vmid ??
+    drillVmid(
+      guest.vmid,
+      guests.map((listed) => listed.vmid),
+    );
+  if (vmid === null) throw new FailedError('no vmid is free for a test copy');
+  const copy = { cluster, node, vmid, ...storedKind(original) };
+  const mayDisconnect = heldAt(privileges, `/pool/${DRILL_POOL}`).has('VM.Config.Network');
+  const mountStorage = Object.fromEntries(config.mounts.map(({ key }) => [key, storage]));
+  const failover = {
+    ...guest.failover,
+    // Unlike root, a token leaves out the node's paths.
+    restoreVia: mayDisconnect && !config.privileged ? 'api' : guest.failover.restoreVia,
+    nodeStorages: { [`${cluster}/${node}`]: { restoreStorage: storage, mountStorage } },
+    // The test copy never starts, so it may lack anything.
+    acceptLoss: [
+      ...backupOmissions(config).map(({ name }) => name),
+      ...config.devices.map(({ key }) => key),
+      'lxc.init',
+    ],
+  };
+  const testing = { ...context, guest: { ...guest, failover } };
+  await runTask(testing, record, {
+    ...copy,
+    verb: 'restore',
+    endsWithNode: true,
+    work: { storage: storageOf(volid), bytes: null },
+    ...(await buildRestoreCall(testing, record, copy, config, {
+      vmid,
+      volid,
+      description: drillDescription(testCopyText(guest.name, null), op.id, volid),
+      tags: [DRILL_TAG],
+      devices: usbOverrides(config.devices.filter(isUsbKey)),
+      ...(mayDisconnect ? { pool: DRILL_POOL, nets: withLinksDown(nets) } : {}),
+    })),
+  });
+  // If tar is killed, the restore of a container still ends with OK, and only this line is missing from its log.
+  if (original.type !== 'qemu' && !isPbsSnapshot(volid)) {
+    const log = await api.taskLog(record.task?.upid ?? '', { signal });
+    if (!log.some((line) => line.includes('Total bytes read:')))
+      throw new FailedError(`the test restore on ${node} ended before the end of the archive`);
+  }
+  return `restored on ${node} as ${guestLabel(copy)} without errors`;
+}
+
+/** A test copy that can't be deleted is stopped and harms nothing, so the failback continues. */
+async function deleteTestCopy(
+  context: OperationContext,
+  record: StepRecord,
+  original: Copy,
+): Promise<StepNote> {
+  const task = testRecord(context.op)?.task ?? null;
+  if (task === null) return { note: 'no test copy was created', result: 'skipped' };
+  const copy = {
+    cluster: original.cluster,
+    node: task.node,
+    vmid: task.vmid,
+    ...storedKind(original),
+    epoch: 0,
+  };
+  try {
+    return await removeTestCopy(context, record, copy);
+  } catch (error) {
+    rethrowUnlessStepFailed(error, context.signal);
+    return warning(`the test copy ${guestLabel(copy)} is left on ${copy.node} (${messageOf(error)})`);
+  }
+}

@@ -1,0 +1,30 @@
+/** What the result of a move says about the guest's vmid, and the next command. */
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { isDrillVmid } from '../../model/copies/drill.ts';
+import type { FailoverAction } from '../../model/decision.ts';
+import { hasOwnVmid } from '../copy/remove.ts';
+import type { AttemptCopy } from '../copy/restore-once.ts';
+import type { OperationContext } from '../operation/steps.ts';
+import { isArchiveVerified } from '../copy/original-facts.ts';
+
+export function vmidAdvice(context: OperationContext, action: FailoverAction, copy: AttemptCopy): string[] {
+  const { op, guest } = context;
+  const { name } = guest;
+  // The guest of a rehearsal is deleted afterwards.
+  if (guest.failover.identity === 'same-vmid' || isDrillVmid(guest.vmid)) return [];
+  const original = guestLabel({ ...copy, vmid: guest.vmid });
+  if (op.data.failback !== true)
+    return hasOwnVmid(context, action.from)
+      ? [`its permissions, pool and job entries stay with ${original} until the failback`]
+      : (action.ownVmid?.advice ?? []);
+  if (!hasOwnVmid(context, copy))
+    return [`to return it to ${original}, run \`proxwarden failback ${name} --original-vmid\``];
+  const { archive } = op.data;
+  const cleanup = `run \`proxwarden cleanup ${name} --now\` to delete the old copies`;
+  return [
+    ...(action.ownVmid?.advice ?? []),
+    archive === undefined
+      ? cleanup
+      : `the original's data is in ${archive.volid}${isArchiveVerified(op) ? '' : ' (not verified)'}; once you have recovered what you need, ${cleanup} and release that archive`,
+  ];
+}

@@ -1,0 +1,154 @@
+/** Decides whether an archive can take the place of an original that may contain unique data (rule 2). Pure. */
+import { BACKUP_SNAPSHOT } from '../../model/cluster/backup-lock.ts';
+import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
+import { diskContent, guestLabel, isTask } from '../../model/cluster/guest-kind.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
+import { storageOf } from '../../model/cluster/volid.ts';
+import type { Copy, OriginalArchive } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { guestForTarget } from '../copies/clusters-and-vmids.ts';
+import { droppedSettings } from '../copies/dropped-settings.ts';
+import { freeSpaceReserve, requiredDiskBytes, type RestoreContent } from '../target/disk-space.ts';
+import type { ReplicationJob } from '../../model/cluster/replication.ts';
+import { backupOmissions, type Omission } from '../target/omissions.ts';
+
+/** Something that is lost when the original is overwritten. An operator accepts it by its name. */
+export interface Loss {
+  readonly name: string;
+  readonly what: string;
+}
+
+export interface LossInput {
+  readonly guest: ProtectedGuest;
+  /** The original's config, with the paths that its node excludes from backups. */
+  readonly original: ArchivedConfig;
+  /** The config of the current copy, which takes the original's place. */
+  readonly successor: ArchivedConfig;
+  readonly snapshots: readonly string[];
+}
+
+/** Other omissions are on the node, where an overwrite leaves them. */
+const DELETED_WITH_GUEST: readonly Omission['kind'][] = ['volume', 'detached', 'path'];
+
+/** The original's data that no archive contains, and its settings that only root could restore. */
+export function lossesOf({ guest, original, successor, snapshots }: LossInput): Loss[] {
+  const isVm = original.vm !== undefined;
+  const settings = [
+    // The token may insert a CD image again.
+    ...droppedSettings(original, successor, guest.failover).filter(
+      ({ key }) => original.vm?.media.some((drive) => drive.key === key) !== true,
+    ),
+    // The successor has something else under that key, such as a volume for a passed-through disk.
+    ...original.mounts.filter(
+      ({ key, kind, source }) =>
+        kind !== 'volume' && successor.mounts.some((other) => other.key === key && other.source !== source),
+    ),
+  ];
+  return [
+    ...snapshots
+      // An interrupted backup leaves its temporary snapshot behind.
+      .filter((name) => isVm || name !== BACKUP_SNAPSHOT)
+      .map((name) => ({ name: `snapshot:${name}`, what: `the snapshot ${name}` })),
+    ...backupOmissions(original)
+      .filter(({ kind }) => DELETED_WITH_GUEST.includes(kind))
+      .map(({ name, key, source }) => ({ name, what: `the data of ${key} (${source})` })),
+    ...[...new Set(settings.map(({ key }) => key))].map((key) => ({
+      name: key,
+      what: `the setting ${key} (only root can restore it)`,
+    })),
+  ];
+}
+
+/** Proxmox VE's limit for a token, unless the storage sets `max-protected-backups`. */
+const DEFAULT_MAX_PROTECTED = 5;
+
+/** Why the storage would refuse another protected backup; null: it would not. `listed`: the backups of one vmid. */
+export function protectionLimitProblem(
+  storage: string,
+  maxProtected: number | null | undefined,
+  listed: readonly Pick<BackupView, 'protected'>[],
+): string | null {
+  const limit = maxProtected ?? DEFAULT_MAX_PROTECTED;
+  const count = listed.filter((backup) => backup.protected).length;
+  // -1: no limit.
+  return limit < 0 || count < limit
+    ? null
+    : `${storage} allows ${limit} protected backups per guest, and has ${count}`;
+}
+
+interface TestInput {
+  readonly original: Copy;
+  readonly config: ArchivedConfig;
+  readonly content: RestoreContent;
+  readonly backupStorage: string;
+}
+
+/** Where the archive can be restored for a test, preferably on the original's node; null: there is no free space. */
+export function testPlaceOf(
+  guest: ProtectedGuest,
+  view: ClusterView,
+  { original, config, content, backupStorage }: TestInput,
+): OriginalArchive['testOn'] {
+  const { cluster } = view;
+  const own = config.mounts.filter(({ kind }) => kind === 'volume').map(({ source }) => storageOf(source));
+  const nodes = new Set([original.node, ...view.nodes.map(({ name }) => name)]);
+  for (const node of nodes) {
+    const active = view.storages.filter((storage) => storage.node === node && storage.active);
+    if (!apiResponds(view, node) || !active.some(({ storage }) => storage === backupStorage)) continue;
+    for (const id of [guestForTarget(guest, { cluster, node }).failover.restoreStorage, ...own]) {
+      const storage = active.find(
+        (each) => each.storage === id && each.content.includes(diskContent(original)),
+      );
+      if (storage?.total == null || storage.used === null) continue;
+      const need = requiredDiskBytes(storage, { restoreStorage: id, mountStorage: {} }, config, content);
+      if (storage.total - storage.used >= need + freeSpaceReserve(storage)) return { node, storage: id };
+    }
+  }
+  return null;
+}
+
+export interface ArchiveEvidence {
+  readonly original: Copy;
+  readonly config: ArchivedConfig;
+  /** The archive as its storage lists it now, and the config inside; undefined: it is not listed. */
+  readonly archive: (Pick<BackupView, 'protected' | 'verification'> & { config: ArchivedConfig }) | undefined;
+  /** The task that created the archive, and all tasks of the original's vmid. */
+  readonly upid: string;
+  readonly tasks: readonly { readonly upid: string; readonly type: string; readonly startedAt: number }[];
+}
+
+/** Why an archive does not contain the original as it is now; null: it does. */
+export function whyArchiveIsStale({
+  original,
+  config,
+  archive,
+  upid,
+  tasks,
+}: ArchiveEvidence): string | null {
+  if (archive === undefined) return 'the archive no longer exists';
+  if (!archive.protected) return 'the archive is no longer protected';
+  if (archive.verification === 'failed')
+    return 'the archive has failed its verification on the backup server';
+  const dump = tasks.find((task) => task.upid === upid);
+  if (dump === undefined) return `the task log of ${original.node} no longer shows whether it was used`;
+  const later = tasks.find((task) => !isTask(task, 'dump') && task.startedAt >= dump.startedAt);
+  if (later !== undefined) return `${guestLabel(original)} has been used since its archive (${later.type})`;
+  const added = config.mounts.find(
+    ({ key, source, backup }) =>
+      backup &&
+      !archive.config.mounts.some((saved) => saved.key === key && saved.source === source && saved.backup),
+  );
+  return added === undefined ? null : `the archive lacks ${added.key}`;
+}
+
+/** A restore replaces the volumes, and with them the snapshots that a replication job continues from. */
+export function brokenReplicationAdvice(jobs: readonly ReplicationJob[], { vmid, node }: Copy): string[] {
+  return jobs
+    .filter((job) => job.vmid === vmid && !job.isBeingRemoved)
+    .map(({ id, target, schedule, enabled }) => {
+      const options = `${schedule === null ? '' : ` --schedule '${schedule}'`}${enabled ? '' : ' --disable 1'}`;
+      return `replication job ${id} loses its base snapshot; to recreate it, run \`pvesr delete ${id}\` on ${node}, wait until \`pvesr list\` no longer shows it, then run \`pvesr create-local-job ${id} ${target}${options}\``;
+    });
+}

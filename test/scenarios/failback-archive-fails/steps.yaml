@@ -1,0 +1,25 @@
+- cron
+- wait 20s
+- kill pve1
+- cron 3
+- revive pve1
+- wait 40s
+- cron 2
+- pve1 reads archives wrongly
+- run failback web --original-vmid
+- expect exit 4
+- expect said /is not verified/
+- expect 0 calls of /status.shutdown/
+- expect 0 protected backups
+- pve1 reads archives rightly
+- 'after /POST .nodes.pve2.vzdump vmid=1000101/: api PUT /nodes/pve1/lxc/101/config unused0=local:101/vm-101-disk-7.raw'
+- run failback web --original-vmid
+- expect said /would forfeit the data of unused0/
+- expect running web on pve2
+- 'after /POST .nodes.pve2.vzdump vmid=1000101/: start 101 by hand'
+- 'before /PUT .nodes.pve2.lxc.1000101.config/: crash 101'
+- run failback web --accept-loss unused0
+- expect said /has been used since its archive/
+- expect 2 calls of /vzdump vmid=101 /
+- expect 0 calls of /force=1/
+- expect running web on pve2

@@ -1,0 +1,23 @@
+- cron
+- wait 20s
+- kill pve1
+- cron 3
+- revive pve1
+- wait 40s
+- cron 2
+- run failback web --dry-run
+- expect said /allows 1 protected backups per guest/
+- run ack web
+- cron
+- run failback web
+- expect exit 0
+- expect vmid 2000101 on pve1
+- run failback web
+- expect exit 4
+- expect said /proxwarden failback web --accept-loss mp0,unused0/
+- run failback web --accept-loss mp0
+- expect exit 4
+- expect 0 calls of /force=1/
+- run failback web --accept-loss mp0,unused0
+- expect exit 0
+- expect onboot 101 on

@@ -1,0 +1,21 @@
+- cron
+- wait 20s
+- kill pve1
+- cron 3
+- revive pve1
+- wait 40s
+- cron 2
+- run failback --node pve3
+- expect said /nothing to fail back/
+- run failback web --node pve1
+- expect exit 2
+- run failback --node pve1
+- expect exit 0
+- expect said /pvesr create-local-job 201-0 pve2/
+- expect onboot 101 on
+- expect onboot 201 on
+- expect no vmid 999000201
+- expect 1 calls of /vzdump vmid=101 .*protected=1 pbs-change-detection-mode=data/
+- look at what names 201
+- run failback --node pve1
+- expect said /already on the home node/

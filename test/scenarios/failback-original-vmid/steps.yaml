@@ -1,0 +1,44 @@
+- cron
+- wait 20s
+- kill pve1
+- cron 3
+- revive pve1
+- wait 40s
+- cron 2
+- kill pve2
+- cron 3
+- expect running web on pve3
+- revive pve2
+- wait 40s
+- cron 2
+- run failback web --original-vmid --dry-run
+- expect exit 3
+- run failback web --original-vmid
+- expect exit 0
+- expect said /proxwarden cleanup web --now/
+- expect running web on pve1
+- expect vmid 101 on pve1
+- expect onboot 101 on
+- expect no vmid 999000101
+- expect 1 calls of /POST .nodes.pve1.vzdump vmid=101 .*remove=0 .*protected=1/
+- look at what names 101
+- cron
+- run status
+- expect said /original's data is kept in/
+- wipe state
+- cron
+- run cleanup web --yes web
+- expect exit 4
+- run status
+- expect said /original's data is kept in/
+- run restore web --to pve3 --vmid 901 --backup BACKUP(101,2)
+- expect exit 0
+- destroy 901 by hand
+- run cleanup web --now --vmid 1000101 --yes web
+- expect not said /released/
+- run cleanup web --now --yes web
+- expect exit 0
+- expect said /released/
+- expect copies web 1
+- run status
+- expect not said /original's data is kept in/

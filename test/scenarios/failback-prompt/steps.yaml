@@ -1,0 +1,25 @@
+- cron
+- wait 20s
+- kill pve1
+- cron 3
+- revive pve1
+- wait 40s
+- cron 2
+- answer no
+- run failback web
+- expect exit 2
+- expect said /--keep-original/
+- expect 0 calls of /vzdump vmid=101 /
+- run failback web --yes
+- expect vmid 2000101 on pve1
+- expect said /proxwarden failback web --original-vmid/
+- run failback web --yes
+- expect said /already on its home node/
+- answer yes
+- run failback web
+- expect exit 0
+- expect running web on pve1
+- expect onboot 101 on
+- expect onboot 2000101 off
+- cron
+- expect exit 0

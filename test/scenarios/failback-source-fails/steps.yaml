@@ -1,0 +1,13 @@
+- cron
+- wait 20s
+- kill pve1
+- cron 3
+- revive pve1
+- wait 40s
+- cron 2
+- 'after /POST .nodes.pve1.vzdump vmid=101/: kill pve2'
+- run failback web --original-vmid
+- expect said /no longer responds/
+- expect 0 calls of /force=1/
+- cron 4
+- expect running web on pve3

@@ -1,0 +1,18 @@
+- cron
+- wait 20s
+- kill pve1
+- cron 3
+- run fence confirm attic/pve1
+- cron 2
+- revive pve1
+- wait 40s
+- cron 2
+- run failback --node pve1 --original-vmid
+- expect exit 0
+- expect running web on pve1
+- expect no vmid 1000101
+- run cleanup web --now --yes web
+- expect exit 0
+- expect copies web 1
+- cron
+- expect exit 0
