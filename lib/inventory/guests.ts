@@ -18,6 +18,7 @@ import {
   nearestSetting,
 } from './layers.ts';
 import { resolveBridges, resolveNodeStorages, resolveStandby, resolveTargets } from './targets.ts';
+import { warnAboutUnsupportedTargets } from './combinations.ts';
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
@@ -202,6 +203,7 @@ function resolveGuest(
   };
   if (guest.failover.identity === 'same-vmid') requireShell(cluster, layers, 'identity', shared);
   if (guest.failover.restoreVia === 'shell') requireShell(cluster, layers, 'restoreVia', shared);
+  warnAboutUnsupportedTargets(guest, shared);
   const standbySettings = mode === 'protect' ? resolveStandby(guest, layers, shared) : {};
   // A guest with a standby is expected to recover within a minute, so three polls are enough.
   const usesShortNodeGrace =

@@ -4,6 +4,8 @@ import type { ParsedFile } from './parsed-file.ts';
 import type { DiskStorages, ProtectedGuest, Target } from '../model/inventory/inventory.ts';
 import { type SettingsLayer, type GuestResolveContext, defaultsUnknown } from './layers.ts';
 import { parseNodeKey } from '../model/cluster/node-key.ts';
+import { whyUnsupported } from '../model/inventory/combinations.ts';
+import { topologyOf } from './combinations.ts';
 
 export function resolveTargets(
   cluster: string,
@@ -41,8 +43,9 @@ export function resolveTargets(
 export function resolveStandby(
   { cluster, nodes, failover }: Pick<ProtectedGuest, 'cluster' | 'nodes' | 'failover'>,
   layers: readonly SettingsLayer[],
-  { context: { report } }: GuestResolveContext,
+  shared: GuestResolveContext,
 ): Pick<ProtectedGuest, 'standby'> {
+  const { report } = shared.context;
   const at = layers.findIndex(({ settings }) => settings.standby !== undefined);
   const from = layers[at];
   const given = from?.settings.standby;
@@ -51,14 +54,19 @@ export function resolveStandby(
     report.add(from.part, [...from.path, 'standby', 'node'], message, fix);
     return {};
   };
-  if (failover.identity === 'same-vmid')
-    return at <= layers.findIndex(({ settings }) => settings.failover?.identity !== undefined)
-      ? refuse(
-          'cannot be combined with identity: same-vmid, because two guests cannot share a vmid',
-          'write standby: off, or remove failover.identity',
-        )
-      : {};
   const wanted = parseTarget(given.node, cluster);
+  const { identity } = failover;
+  const unsupported = whyUnsupported({
+    source: 'standby',
+    identity,
+    topology: topologyOf(cluster, wanted, shared),
+  });
+  // A guest's own identity overrides an inherited standby.
+  const identityAt = layers.findIndex(({ settings }) => settings.failover?.identity !== undefined);
+  if (unsupported !== null)
+    return identityAt === -1 || at <= identityAt
+      ? refuse(`cannot be used, because ${unsupported}`, 'write standby: off, or remove failover.identity')
+      : {};
   const target = nodes.find((node) => node.cluster === wanted.cluster && node.node === wanted.node);
   if (target !== undefined) return { standby: { target } };
   return at === 0 && nodes.length > 0

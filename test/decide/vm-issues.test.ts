@@ -95,7 +95,7 @@ test('reports container-only inventory settings on a VM, and names the fix', () 
   assert.deepEqual(
     vmLimitations(guest.failover).map(({ what, fix }) => `${what} → ${fix}`),
     [
-      'failover.identity: same-vmid is for containers only → set failover.identity: new-vmid for this VM',
+      'failover.identity: same-vmid is not supported with VMs → set failover.identity: new-vmid for this VM',
       'failover.restoreVia: shell is for containers only → set failover.restoreVia: api for this VM',
     ],
   );

@@ -271,6 +271,16 @@ export const WORLDS: readonly Fault[] = [
     },
     'check-fails',
   ],
+  [
+    'backup-job-of-copy',
+    (p) => {
+      twins(p, undefined, 102);
+      p.others[0] &&= { ...p.others[0], jobs: [{ id: 'nightly', storage: 'other', schedule: '21:00' }] };
+    },
+    'standalone',
+    'onboot-unguarded',
+    'backup-job-elsewhere',
+  ],
   ['backup-directory-shared', (p) => twins(p), 'standalone', 'onboot-unguarded'],
   [
     'backup-passed-disk',

@@ -36,7 +36,7 @@ test('an impossible standby setting is reported at its location', (t) => {
     ],
     [
       'standby: { node: pve2 }\n    failover: { identity: same-vmid }',
-      /cannot be combined with identity: same-vmid.*write standby: off/,
+      /a standby is not supported with failover.identity: same-vmid.*write standby: off/,
     ],
     ['standby: true', /standby {2}must be off or a mapping {2}write standby: \{ node: pve2 \}/],
   ];

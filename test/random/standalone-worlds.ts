@@ -10,12 +10,20 @@ interface Draw {
   readonly standby: boolean;
   readonly threshold: number;
   readonly restart: 0 | 1;
+  /** Each node serves a backup storage for the other, and `backup.storage` lists both. */
+  readonly crossBackups: boolean;
 }
 
-/** The nodes differ in all that the inventory names per node. Each calls its own backup storage `nas`. */
+/** The nodes differ in all that the inventory names per node. Each calls its own backup storage `nas`, unless it `serves` one. */
 const SITES = [
-  { cluster: 'attic', node: 'pve1', storage: 'local', endpoint: 'https://10.0.0.11:8006' },
-  { cluster: 'cellar', node: 'pve2', storage: 'tank', endpoint: 'https://10.0.1.11:8006' },
+  { cluster: 'attic', node: 'pve1', storage: 'local', serves: 'nas', endpoint: 'https://10.0.0.11:8006' },
+  {
+    cluster: 'cellar',
+    node: 'pve2',
+    storage: 'tank',
+    serves: 'nas-other',
+    endpoint: 'https://10.0.1.11:8006',
+  },
 ] as const;
 type Site = (typeof SITES)[number];
 
@@ -24,6 +32,7 @@ const draws: fc.Arbitrary<Draw> = fc.record({
   standby: fc.boolean(),
   threshold: fc.integer({ min: 1, max: 3 }),
   restart: fc.constantFrom<0 | 1>(1, 0),
+  crossBackups: fc.boolean(),
 });
 
 /** Only an operator proves that a node is off, and the inventory accepts no risk, so two copies never run. */
@@ -67,12 +76,26 @@ function build(drawn: Draw, isPair: boolean): RandomWorld {
       ...(isPair ? { rights: ['Sys.Audit', 'Sys.AccessNetwork'] } : {}),
       storages: [
         { id: site.storage, content: ['rootdir', 'images'] },
-        { id: 'nas', content: ['backup'], shared: true, export: site.cluster },
-        { id: 'nas-other', content: ['backup'], shared: true, export: other.cluster },
+        ...(drawn.crossBackups
+          ? SITES.map(({ node, endpoint, serves }) => ({
+              id: serves,
+              type: 'pbs',
+              content: ['backup'],
+              export: node,
+              server: new URL(endpoint).hostname,
+            }))
+          : [
+              { id: 'nas', content: ['backup'], shared: true, export: site.cluster },
+              { id: 'nas-other', content: ['backup'], shared: true, export: other.cluster },
+            ]),
       ],
       containers: ofKind(false),
       vms: ofKind(true).map((vm) => ({ ...vm, agent: true, bootSeconds: 20 })),
-      backups: guestsOn(site).map(({ vmid }) => ({ vmid, age: '4h' })),
+      backups: guestsOn(site).map(({ vmid }) => ({
+        vmid,
+        age: '4h',
+        storage: drawn.crossBackups ? other.serves : 'nas',
+      })),
       drills: true,
     };
   };
@@ -98,7 +121,9 @@ function build(drawn: Draw, isPair: boolean): RandomWorld {
         failureThreshold: drawn.threshold,
         nodes: [`${other.cluster}/${other.node}`, site.node],
         ...(drawn.standby ? { standby: { node: `${other.cluster}/${other.node}` } } : {}),
-        backup: { storage: 'nas', storageIn: { [other.cluster]: 'nas-other' } },
+        backup: drawn.crossBackups
+          ? { storage: SITES.map(({ serves }) => serves) }
+          : { storage: 'nas', storageIn: { [other.cluster]: 'nas-other' } },
         failover: {
           auto: true,
           autostart: isPair ? 'pve' : 'proxwarden',

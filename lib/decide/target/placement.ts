@@ -19,6 +19,7 @@ import type { HomeTarget } from './home-target.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
 import { bridgeIssues, originOf, planBridges, type ConfigOrigin } from './bridges.ts';
 import { storageInCluster } from '../../model/inventory/backup-storages.ts';
+import { whyUnsupported } from '../../model/inventory/combinations.ts';
 
 export interface PlacementInput {
   readonly guest: ProtectedGuest;
@@ -229,9 +230,11 @@ function nodeBlocker(
       what: `ProxWarden does not monitor cluster ${target.cluster} for copies of ${guest.name}`,
       fix: `add ${target.cluster}/${target.node} to nodes of ${guest.name}`,
     };
-  if (target.cluster !== current.cluster && guest.failover.identity === 'same-vmid')
+  const topology = target.cluster === current.cluster ? 'cluster' : 'separate';
+  const unsupported = whyUnsupported({ topology, identity: guest.failover.identity });
+  if (unsupported !== null)
     return {
-      what: 'failover.identity: same-vmid only works within one cluster',
+      what: unsupported,
       fix: `set failover.identity: new-vmid for ${guest.name}`,
     };
   const regainsVmid = current.vmid !== guest.vmid && vmidIn(guest.cluster) === guest.vmid;

@@ -8,6 +8,7 @@ import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { deviceIssues } from './device-issues.ts';
 import { backupOmissions, omissionIssue, type Omission } from './omissions.ts';
 import { blockingIssue, lossIssue, type RestoreIssue, type RestorePrivileges } from './issue.ts';
+import { whyUnsupported } from '../../model/inventory/combinations.ts';
 
 type RestoredGuest = Pick<ProtectedGuest, 'vmid'> & {
   readonly failover: Pick<ProtectedGuest['failover'], 'acceptLoss'> &
@@ -21,15 +22,9 @@ interface VmLimitation {
 
 /** The settings of an inventory entry that work only for containers. */
 export function vmLimitations({ identity, restoreVia }: Partial<ProtectedGuest['failover']>): VmLimitation[] {
+  const what = identity === undefined ? null : whyUnsupported({ kind: 'qemu', identity });
   return [
-    ...(identity === 'same-vmid'
-      ? [
-          {
-            what: 'failover.identity: same-vmid is for containers only',
-            fix: 'set failover.identity: new-vmid for this VM',
-          },
-        ]
-      : []),
+    ...(what === null ? [] : [{ what, fix: 'set failover.identity: new-vmid for this VM' }]),
     ...(restoreVia === 'shell'
       ? [
           {

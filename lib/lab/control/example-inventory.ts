@@ -81,7 +81,7 @@ defaults:
   serviceGrace: 0s # time for a failed service to recover on its own; typically 2m
   nodeGrace: 0s # time for an unresponsive node to recover; typically 2m
   backup:
-    storage: ${backupStorage(shape, alone)}${alone === undefined ? '' : ' # one per node, because Proxmox VE prunes by vmid and the nodes use the same vmids'}
+    storage: ${backupSetting(shape, alone)}
     maxAge: 24h # maximum data loss (RPO) without your confirmation
     beforeFailover: when-source-alive # if the node is online, create a fresh backup and restore that
   failover:
@@ -100,6 +100,13 @@ defaults:
 limits: { failoversPerRun: 3, failoversPerHour: 30 }
 
 containers:${containers(ports, shape, alone)}${guests(ports, shape, alone)}`;
+}
+
+/** The other node's job backs up a copy, so its storage is read too. */
+function backupSetting(shape: Topology, alone: string | undefined): string {
+  if (alone === undefined) return backupStorage(shape, alone);
+  const nodes = [alone, ...nodeNames(shape).filter((node) => node !== alone)];
+  return `[${nodes.map((node) => backupStorage(shape, node)).join(', ')}] # one per node, because Proxmox VE prunes by vmid`;
 }
 
 /** The virtual machine's part of the inventory. */

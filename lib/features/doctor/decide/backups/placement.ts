@@ -81,12 +81,17 @@ function checkJobsOfCopies(
     const storages = [...new Set(jobs.flatMap(({ storage }) => storage ?? []))];
     if (storages.length === 0 || jobs.some((job) => writesToBackupStorage(job, guest, cluster))) return [];
     const list = [...backupStoragesIn(guest, guest.cluster), ...storages.slice(0, 1)];
+    // With other IDs in that cluster, the list can't be derived.
+    const hasSameIds = backupStoragesIn(guest, cluster).every((id, position) => id === list[position]);
+    const edit = hasSameIds
+      ? `set backup.storage to [${list.join(', ')}]`
+      : 'add it to backup.storage and backup.storageIn under an ID that no other storage has';
     return [
       finding(
         'backup-job-of-copy',
         about,
         `a copy in ${cluster} would be backed up to ${listed(storages)}, which a failover does not read`,
-        `make that storage available in ${guest.cluster}, set backup.storage to [${list.join(', ')}], and run \`proxwarden init --rights\``,
+        `make that storage available in ${guest.cluster}, ${edit}, and run \`proxwarden init --rights\``,
       ),
     ];
   });
