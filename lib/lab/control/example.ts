@@ -190,7 +190,7 @@ export function exampleWorld(wanted: Wanted & { readonly alone?: string }): Worl
         content: ['backup'],
         shared: true,
         sizeMiB: 102_400,
-        server: backupServerAddress(portBase) ?? HOST,
+        server: backupServerAddress(portBase) ?? '127.0.0.2',
         // Stand-alone nodes are independent, but see the same backups.
         ...(alone === undefined ? {} : { export: id }),
       }),
