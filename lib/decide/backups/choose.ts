@@ -99,7 +99,11 @@ function chooseFrom(
       rejected.push({ what: backup.volid, why: problem.why });
       if (problem.loss) tooOld ??= backup;
       if (problem.isUnclaimed === true) unclaimed ??= backup;
-    } else if (chosen !== null) rejected.push({ what: backup.volid, why: `older than ${chosen.volid}` });
+    } else if (chosen !== null)
+      rejected.push({
+        what: backup.volid,
+        why: `${backup.at === chosen.at ? 'as old as' : 'older than'} ${chosen.volid}`,
+      });
     else if (
       rules.named === undefined &&
       backup.at > rules.now + CLOCK_SLACK_MS &&

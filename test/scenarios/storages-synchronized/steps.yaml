@@ -1,0 +1,13 @@
+- cron
+- a chunk of BACKUP(101,1) is missing
+- kill pve1
+- 'after /POST .nodes.pve2.lxc .*far/: server near offline'
+- 'after /POST .*vzdump/: runner dies'
+- cron 3
+- expect exit killed
+- expect 1 calls of /POST .nodes.pve2.lxc .*far.*T10/
+- server near well
+- cron 2
+- expect running web on pve2
+- expect 1 calls of /POST .*vzdump/
+- expect 1 calls of /POST .*vzdump .*storage=far/
