@@ -128,7 +128,7 @@ async function untilBooted({ cluster, until }: Context, node: string, since: num
 }
 
 /** Adds plugs, notifications and the root shell. Each node's file gets its own plug, and only the first the global settings. */
-async function equip({ proxwarden, nodes }: Context): Promise<void> {
+export async function equip({ proxwarden, nodes }: Context): Promise<void> {
   const [home, other] = nodes;
   const all = Object.entries({ ...(await proxwarden.equipment()), ...IMPATIENT });
   const only = (pattern: RegExp): Settings => Object.fromEntries(all.filter(([key]) => pattern.test(key)));
