@@ -13,7 +13,12 @@ import { probeAll } from './probe-pool.ts';
 import { addFences, watchdogReads } from './fences.ts';
 import { addDetails, withLastingFacts } from './view-details.ts';
 import { addOtherNode } from './booted-alone.ts';
-import { probeUnlessNodeFailed, failedNodeOf, probeWithTimeoutCache } from './check-timeouts.ts';
+import {
+  probeUnlessNodeFailed,
+  failedNodeOf,
+  probeWithTimeoutCache,
+  repeatUnansweredChecks,
+} from './check-timeouts.ts';
 import { markHostOnClusterNode, viewOfSurvivor } from './two-node-survivor.ts';
 import { createTimeoutCache, oldestTimeoutIn, probeKey, type TimeoutCache } from './timeout-cache.ts';
 import { addOfflineLineages } from './offline-configs.ts';
@@ -24,9 +29,12 @@ import { confirmOutdated, suspectOutdated } from './outdated.ts';
 import { withCopy } from './guest-probes.ts';
 import { withPairView } from './pair.ts';
 import { addExclusions } from './exclusions.ts';
+import { prefetchDetails } from './prefetch.ts';
+import { isFresh } from '../decide/proof/evidence.ts';
 
 /** If a poll took longer than this (slow checks, plugs, archives), the cluster is read again at its end. */
 const REFRESH_AFTER_MS = 7_500;
+const EXTRA_REFRESHES = 3;
 
 /**
  * Makes an observation: cluster views, checks and canaries concurrently, then the details of everything unhealthy. With
@@ -107,6 +115,12 @@ async function observeWith(input: ResolvedInput): Promise<Observation> {
   suspectOutdated(input, observation);
   await readDetails(input, observation, deps);
   await refreshStaleViews(input, observation, deps, tookMs);
+  // One slow call spoils a proof, and its own reads are cheaper to repeat than the whole observation.
+  const isSpoiled = (view: ClusterView): boolean =>
+    view.via !== null && !isFresh(view.at, runtime.clock.now());
+  for (let left = input.focus === undefined ? 0 : EXTRA_REFRESHES; left > 0; left -= 1)
+    if (Object.values(observation.clusters).some(isSpoiled))
+      await refreshStaleViews(input, observation, deps, tookMs);
   await confirmOutdated(input, observation, deps);
   await addOtherNode(input, observation, deps);
   addExclusions(observation, state);
@@ -223,7 +237,7 @@ async function runChecks(
 
 /**
  * The third round of reads. While slow checks, plugs or archives were read, the first cluster and fence readings became
- * too old for a proof, so they are read again.
+ * too old for a proof, so they are read again. If an action depends on them, all parts of the proof are read together.
  */
 async function refreshStaleViews(
   input: ResolvedInput,
@@ -231,25 +245,40 @@ async function refreshStaleViews(
   deps: ReadonlyMap<string, ViewDeps>,
   tookMs: ReadonlyMap<string, number>,
 ): Promise<void> {
-  const now = input.runtime.clock.now();
+  const { inventory, runtime, signal, silences } = input;
+  const now = runtime.clock.now();
+  const isForAction = input.focus !== undefined;
   const aged = Object.values(observation.clusters).filter(
     (view) =>
       (view.via !== null || view.remembered !== undefined) &&
       now - view.at > REFRESH_AFTER_MS &&
-      // A cluster that is slow itself won't be quicker the second time.
-      (tookMs.get(view.cluster) ?? 0) <= REFRESH_AFTER_MS,
+      // A cluster that is slow itself is rarely quicker the second time.
+      (isForAction || (tookMs.get(view.cluster) ?? 0) <= REFRESH_AFTER_MS),
   );
   if (aged.length === 0) return;
   const { troubled } = planDetailReads(input, observation);
   const old = aged.filter((view) => troubled.has(view.cluster));
-  await Promise.all(
-    old.map(async (before) => {
+  const detailDeps = new Map(deps);
+  const renewChecks = async (): Promise<void> => {
+    if (!isForAction || old.length === 0) return;
+    observation.probes = await repeatUnansweredChecks(observation.probes, inventory.guests, {
+      runtime,
+      signal,
+      silences,
+    });
+  };
+  await Promise.all([
+    renewChecks(),
+    ...old.map(async (before) => {
       const d = deps.get(before.cluster);
       if (d === undefined) return;
+      if (isForAction) detailDeps.set(before.cluster, prefetchDetails(d, before.details));
       const [view] = await Promise.all([
         pollCluster(d, input),
         addFences(before, unresponsiveNodesOf(before, troubled), input.state, d),
       ]);
+      // The backups and privileges of a cluster that has only now responded were not read, so its view stays stale.
+      if (isForAction && before.via === null && view.via !== null && !view.standalone) return;
       const {
         mayGuard,
         offByShell,
@@ -300,13 +329,13 @@ async function refreshStaleViews(
         problems,
       };
     }),
-  );
+  ]);
   const { assessments, details } = planDetailReads(input, observation);
   await Promise.all([
     recheckOnOfflineNodes(input, observation, assessments),
     ...old.map(async ({ cluster }) => {
       const view = observation.clusters[cluster];
-      const d = deps.get(cluster);
+      const d = detailDeps.get(cluster);
       if (view !== undefined && view.via !== null && d !== undefined)
         await addDetails(view, details.get(cluster) ?? [], d);
     }),

@@ -15,7 +15,7 @@ import { pathsWith } from '../model/cluster/roles.ts';
  * How long a poll waits for a node to report whether a guest is running. Waiting for a guest that is starting would
  * make the whole poll too old.
  */
-const STATUS_TIMEOUT_MS = 4_000;
+export const STATUS_TIMEOUT_MS = 4_000;
 
 /** Adds the details of individual guests, read from their own nodes. Skips guests whose node does not respond. */
 export async function addDetails(

@@ -55,6 +55,7 @@ export function createPveClient(options: PveClientOptions): PveApi {
     endpoints,
     useEndpoint: rotation.use,
     skipped: transport.skipped,
+    unansweredReads: rotation.unansweredReads,
     inspect: createInspection(rotation),
     survey: createSurvey(rotation),
     accounts: createAccounts(rotation),

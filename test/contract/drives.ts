@@ -18,7 +18,10 @@ const NEW_JOB = {
 /** Every method with all combinations of its arguments. If a method is missing here, this doesn't compile. */
 export const DRIVES: {
   readonly [
-    M in Exclude<keyof PveApi, 'cluster' | 'endpoints' | 'useEndpoint' | 'skipped' | 'close'>
+    M in Exclude<
+      keyof PveApi,
+      'cluster' | 'endpoints' | 'useEndpoint' | 'skipped' | 'unansweredReads' | 'close'
+    >
   ]: readonly ((api: PveApi) => Promise<unknown>)[];
 } = {
   endpointView: [(api) => api.endpointView(api.endpoints[0] ?? '')],

@@ -12,7 +12,7 @@ import { attemptsOf } from '../../model/copies/abandoned-copy.ts';
 import { isAttempt } from '../../decide/copies/find-copies.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
 import { markRestored } from '../../model/phase.ts';
-import { rethrowUnlessStepFailed } from '../../util/errors.ts';
+import { FailedError, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';
@@ -21,6 +21,9 @@ import { isCopyOfOperation, readCopy, type AttemptCopy } from './restore-once.ts
 import { removeUnstarted } from './remove.ts';
 import { forgetAttemptAt, recordAttempt } from './abandoned.ts';
 import { copyNotes } from './notes.ts';
+import type { GuestDetail } from '../../model/cluster/observation.ts';
+import type { PveApi } from '../../pve/api.ts';
+import { repeatFailedReads } from '../operation/repeat-reads.ts';
 
 /**
  * Keeps the copy of an operation that is rolling back. Returns a message, or null if it must be deleted. Idempotent.
@@ -36,8 +39,7 @@ export async function retainForReuse(
   );
   if (!isReusable(context, copy, action) || isSecond) return null;
   try {
-    const api = await quorateApi(context, copy.cluster);
-    const there = await readCopy(context, api, copy);
+    const { api, there } = await repeatFailedReads(context, (c) => readWithStatus(c, copy), { target: copy });
     if (there?.status !== 'stopped' || there.lock !== null || !isCopyOfOperation(context, there, copy))
       return null;
     const attempt: Copy = {
@@ -61,6 +63,17 @@ export async function retainForReuse(
     await forgetAttemptAt(context, copy);
     return null;
   }
+}
+
+/** Throws FailedError if the copy's status is unknown. */
+async function readWithStatus(
+  context: OperationContext,
+  copy: AttemptCopy,
+): Promise<{ readonly api: PveApi; readonly there: GuestDetail | null }> {
+  const api = await quorateApi(context, copy.cluster);
+  const there = await readCopy(context, api, copy);
+  if (there?.status === null) throw new FailedError(`the state of ${guestLabel(copy)} is unknown`);
+  return { api, there };
 }
 
 /**

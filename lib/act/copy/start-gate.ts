@@ -24,6 +24,7 @@ import type { ActContext } from '../operation/context.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { addOnbootOff } from './onboot-by-shell.ts';
 import type { OperationContext } from '../operation/steps.ts';
+import { repeatFailedReads } from '../operation/repeat-reads.ts';
 
 /** How often to check whether another host's copy is running or has been removed. */
 const POLL_INTERVAL_MS = 2_000;
@@ -108,13 +109,18 @@ export function gatedStart(
 } {
   const { op, operations, runtime, signal } = context;
   const { node, vmid } = input.copy;
+  const prove = (): Promise<number> =>
+    repeatFailedReads(context, (c) => startGate(c, input), {
+      target: input.copy,
+      isVoidable: input.fromSilent,
+    });
   let provenUntil = 0;
   return {
     async prepare() {
-      provenUntil = await startGate(context, input);
+      provenUntil = await prove();
     },
     async issue(api, sending) {
-      if (runtime.clock.now() >= provenUntil) provenUntil = await startGate(context, input);
+      if (runtime.clock.now() >= provenUntil) provenUntil = await prove();
       operations.assertLease(op);
       if (runtime.clock.now() >= provenUntil)
         throw new MissingEvidenceError(

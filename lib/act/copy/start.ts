@@ -21,6 +21,7 @@ import { waitForDependencies } from './dependencies.ts';
 import { runTask } from '../operation/task.ts';
 import { retryUntilEvidence } from './wait-for-evidence.ts';
 import { gatedStart, startGate, MissingEvidenceError } from './start-gate.ts';
+import { repeatFailedReads } from '../operation/repeat-reads.ts';
 
 /**
  * Starts the copy. Fresh reads prove rule 1, and the lineage line is set to `live` before the start is requested: from
@@ -33,7 +34,9 @@ export async function startCopy(
   action: FailoverAction,
 ): Promise<string> {
   const startedAt = Math.max(record.startedAt, await waitForDependencies(context));
-  return retryUntilEvidence(context, { startedAt }, () => startNow(context, record, copy, action));
+  return retryUntilEvidence(context, { startedAt }, () =>
+    repeatFailedReads(context, (c) => startNow(c, record, copy, action), { target: copy }),
+  );
 }
 
 async function startNow(

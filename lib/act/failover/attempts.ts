@@ -34,6 +34,7 @@ import { StandbyUnusableError, startsStandby, promoteStandby } from '../copy/pro
 import { isAbandoned, copiesAbandonedBy } from '../copy/abandoned.ts';
 import { pauseWithoutQuorum } from './quorum.ts';
 import { fenceUnreachableTarget, mayPowerOff, withdrawCopy, rollBack } from './rollback.ts';
+import { repeating } from '../operation/repeat-reads.ts';
 
 /** The steps of one attempt on one target. */
 export function attemptSteps(
@@ -48,14 +49,17 @@ export function attemptSteps(
       { name: `take over${suffix}`, run: (c, r) => takeOverStopped(c, r, copy, action) },
     ];
   return [
-    {
-      // Both paths share one step name, so that an earlier version resuming this journal sees that the copy exists.
-      name: `restore${suffix}`,
-      run: async (c, r) =>
-        standby
-          ? promoteStandby(c, copy, action)
-          : ((await adoptReusableCopy(c, r, copy, action)) ?? restoreCopy(c, r, copy, action)),
-    },
+    repeating(
+      {
+        // Both paths share one step name, so that an earlier version resuming this journal sees that the copy exists.
+        name: `restore${suffix}`,
+        run: async (c, r) =>
+          standby
+            ? promoteStandby(c, copy, action)
+            : ((await adoptReusableCopy(c, r, copy, action)) ?? restoreCopy(c, r, copy, action)),
+      },
+      copy,
+    ),
     { name: `start${suffix}`, run: (c, r) => startCopy(c, r, copy, action) },
     { name: `verify${suffix}`, run: (c, r) => verifyCopy(c, r, copy) },
   ];
@@ -227,7 +231,7 @@ async function runAttempt(
   const { op } = context;
   if (op.data.failed !== null) return causeToError(op.data.failed);
   try {
-    if (op.attempt > 0) await runStep(context, recheckTargetStep(copy, action, op.attempt));
+    if (op.attempt > 0) await runStep(context, repeating(recheckTargetStep(copy, action, op.attempt), copy));
     const standby = startsStandby(op, action);
     if (!standby) {
       await acquireRestoreSlot(context, action, () => preflight(context, action));

@@ -33,6 +33,7 @@ import { isFailback } from '../../decide/gate.ts';
 import { createOperation } from '../operation/create.ts';
 import type { OperationOutcome } from '../operation/outcome.ts';
 import { QueuedError, acquiresSlotLater, whyQueued } from '../operation/restore-slot.ts';
+import { withNextStep } from '../operation/repeat-reads.ts';
 
 /** An older operation ends as `error` when resumed, because too much may have changed, unless it has succeeded. */
 const RESUME_LIMIT_MS = 2 * 3_600_000;
@@ -130,7 +131,7 @@ export async function executeOperation(context: ActContext, op: Operation): Prom
   const begunAt = context.runtime.clock.now();
   let outcome: OperationOutcome;
   try {
-    outcome = await context.turns.carrying(op.id, () => run(operation));
+    outcome = withNextStep(op, await context.turns.carrying(op.id, () => run(operation)));
   } catch (error) {
     if (context.signal?.aborted === true) {
       context.operations.save(op);
@@ -206,6 +207,6 @@ export function assertDone(op: Operation, outcome: OperationOutcome): void {
     });
   // A rollback after a failure counts as failed: the operator did not get the requested result.
   if (outcome.status === 'failed' || (outcome.status === 'cancelled' && op.data.undoing?.kind === 'failed'))
-    throw new FailedError(text, { hint: `run \`proxwarden status ${op.container}\`` });
-  if (outcome.status === 'cancelled') throw new BlockedError(text);
+    throw new FailedError(text, { hint: outcome.next ?? `run \`proxwarden status ${op.container}\`` });
+  if (outcome.status === 'cancelled') throw new BlockedError(text, { hint: outcome.next });
 }

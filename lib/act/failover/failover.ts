@@ -42,16 +42,18 @@ import type { StepNote } from '../../model/step-note.ts';
 import { hasBegun, isPastSafeRollback } from '../../model/phase.ts';
 import { archiveOriginal, archiveStepNames } from './archive-original.ts';
 import { vmidAdvice } from './vmid-advice.ts';
+import { repeating } from '../operation/repeat-reads.ts';
 
 /** The steps before the copy is created, in order. `onProven` receives whether the source's node is fenced. */
 function preparationSteps(
   action: FailoverAction,
   onProven: (isOff: boolean) => void = () => undefined,
 ): Step[] {
-  const steps: Step[] = [
+  const first: Step[] = [
     { name: 'preflight', run: (c) => preflight(c, action) },
     { name: 'hooks before', run: (c) => runHooks(c, 'before', c.guest.hooks.before) },
   ];
+  const steps: Step[] = [];
   if (action.stopsOlder !== undefined) steps.push(...keepStoppedSteps(action.stopsOlder, action.from));
   const sameVmid = action.retire === 'config-moved';
   if (sameVmid) steps.push({ name: 'check config', run: (c) => checkConfigMovable(c, action) });
@@ -92,7 +94,7 @@ function preparationSteps(
   // node the proof comes first. Moving a config includes its own proof.
   if (sameVmid) steps.push(protect, ...(action.sourceAlive ? [retired] : []), moved);
   else steps.push(...(action.sourceAlive ? [protect, retired, prove] : [prove, protect, retired]));
-  return steps;
+  return [...first, ...steps.map((step) => repeating(step))];
 }
 
 /** All step names, for a progress display. */

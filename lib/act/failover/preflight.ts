@@ -19,12 +19,18 @@ import { CancelledError } from '../operation/outcome.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { originOf } from '../../decide/target/bridges.ts';
 import { newestOnboot } from '../../decide/backups/onboot.ts';
+import { blockingGate } from '../../decide/gate.ts';
+import { isConfirmedFailover, repeatFailedReads } from '../operation/repeat-reads.ts';
 
 /**
  * Repeats the decision on fresh data. Throws CancelledError if the failover is no longer needed, and BlockedError if a
  * gate now fails or the situation has changed since the decision.
  */
-export async function preflight(context: OperationContext, action: FailoverAction): Promise<string> {
+export function preflight(context: OperationContext, action: FailoverAction): Promise<string> {
+  return repeatFailedReads(context, (c) => decideAgain(c, action));
+}
+
+async function decideAgain(context: OperationContext, action: FailoverAction): Promise<string> {
   const { op, guest, runtime, state } = context;
   startChecksEarly(context, action);
   const observation = await observeGuestFresh(context, guest, { requestedBackup: action.volid ?? undefined });
@@ -50,7 +56,10 @@ export async function preflight(context: OperationContext, action: FailoverActio
   if (decision?.kind === 'wait') throw new CancelledError(`postponed: ${decision.why}`);
   if (decision === undefined || decision.kind === 'none')
     throw new CancelledError(`no longer needed: ${decision?.why ?? 'the guest is not in the inventory'}`);
-  if (decision.kind === 'blocked') throw new BlockedError(decision.why);
+  if (decision.kind === 'blocked')
+    throw new BlockedError(decision.why, {
+      hint: isConfirmedFailover(op) ? (blockingGate(decision.gates)?.flip ?? undefined) : undefined,
+    });
   if (decision.kind !== 'failover' || decision.action === null)
     throw new CancelledError(`a ${decision.kind} in place is now sufficient: ${decision.why}`);
   const changed = actionDifference(decision.action, action, guest.cluster);

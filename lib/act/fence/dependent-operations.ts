@@ -5,6 +5,7 @@ import type { Operation } from '../../model/operation.ts';
 import { beginRollback, hasRequestedStart, phaseOf } from '../../model/phase.ts';
 import type { ActContext } from '../operation/context.ts';
 import { lostQuorum } from '../operation/steps.ts';
+import { isConfirmedFailover } from '../operation/repeat-reads.ts';
 
 /** The running operations that move a guest away from this node because the node has failed. */
 export function operationsRelyingOnFence(
@@ -23,14 +24,16 @@ export function operationsRelyingOnFence(
 }
 
 /**
- * The operations to cancel before the node gets power: those that wait for quorum, which may need this very node.
- * Throws BlockedError if one can continue, or has requested the start of a copy.
+ * The operations to cancel before the node gets power: those that wait for quorum, which may need this very node,
+ * and an operator's request, except during its restore. Throws BlockedError if another one can continue, or has requested the start of a copy.
  */
 export async function operationsToCancel(context: ActContext, place: Target): Promise<Operation[]> {
   const dependent = operationsRelyingOnFence(context, place);
   for (const op of dependent) refuseIfStarted(op, place);
   const forward = dependent.filter((op) => phaseOf(op) !== 'rolling-back');
-  for (const { id, container, data, action } of forward) {
+  for (const op of forward) {
+    if (isConfirmedFailover(op) && phaseOf(op) !== 'restoring') continue;
+    const { id, container, data, action } = op;
     const { cluster } = data.target ?? action?.target ?? place;
     if ((await lostQuorum(context, cluster)) === null)
       throw new BlockedError(
@@ -49,7 +52,7 @@ export async function operationsToCancel(context: ActContext, place: Target): Pr
  * operations.
  */
 export async function revokeFenceProof(
-  { operations, state }: ActContext,
+  { operations, state, runtime }: ActContext,
   place: Target,
   waiting: readonly Operation[],
 ): Promise<readonly Operation[]> {
@@ -64,7 +67,10 @@ export async function revokeFenceProof(
         beginRollback(cancelled, undoing);
         return cancelled;
       });
-    if (isConfirmed) await state.update((s) => void delete s.fenceConfirmed[key]);
+    await state.update((s) => {
+      delete s.fenceConfirmed[key];
+      s.poweredOnAt = { ...s.poweredOnAt, [key]: runtime.clock.now() };
+    });
     return waiting;
   } catch (error) {
     // A state in /etc/pve is read-only without quorum. The operations then cannot continue either, and read the fence

@@ -133,8 +133,8 @@ export async function powerOnManually(context: ActContext, request: PowerRequest
   );
 }
 
-function waitingText({ id, container }: Operation): string {
-  return `failover ${id} of ${container}, which is waiting for quorum`;
+function waitingText({ id, container, action }: Operation): string {
+  return `failover ${id} of ${container}${action?.mode === 'automatic' ? ', which is waiting for quorum' : ''}`;
 }
 
 function preview(

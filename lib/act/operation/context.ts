@@ -1,4 +1,5 @@
-import type { Inventory } from '../../model/inventory/inventory.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { Inventory, ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { TimeoutCache } from '../../observe/timeout-cache.ts';
 import type { Runtime } from '../../model/runtime.ts';
@@ -19,4 +20,6 @@ export interface ActContext {
   readonly signal: AbortSignal | undefined;
   /** Timeouts remembered between polls. By default, each poll waits for them again. */
   readonly silences?: TimeoutCache | undefined;
+  /** Receives each fresh observation of guests (read-watch.ts). */
+  readonly onObserved?: ((observation: Observation, guests: readonly ProtectedGuest[]) => void) | undefined;
 }

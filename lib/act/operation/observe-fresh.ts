@@ -74,6 +74,7 @@ export async function observeGuestsFresh(
     await state.update((s) => {
       for (const view of views) recordWrongPlugs(s, view);
     });
+  context.onObserved?.(seen, guests);
   return seen;
 }
 

@@ -11,6 +11,8 @@ import type { Operation, StepRecord } from '../../model/operation.ts';
 import type { ActContext } from './context.ts';
 import { withHeartbeat } from './heartbeat.ts';
 import { notedAs, type StepNote } from '../../model/step-note.ts';
+import { isUnanswered } from '../../decide/proof/failed-reads.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
 
 export interface OperationContext extends ActContext {
   readonly op: Operation;
@@ -85,7 +87,18 @@ export async function runStep(context: OperationContext, step: Step): Promise<vo
 }
 
 /** Thrown when no endpoint has quorum. Nothing is written to such a cluster. */
-export class NoQuorumError extends FailedError {}
+export class NoQuorumError extends FailedError {
+  /** No endpoint has responded, so the cluster may only be slow. */
+  readonly isUnanswered: boolean;
+
+  constructor(cluster: string, views: ClusterView['endpoints']) {
+    super(
+      `no endpoint of cluster ${cluster} has quorum: ${views.map((v) => `${v.endpoint} ${v.error ?? 'has no quorum'}`).join('; ')}`,
+      { hint: 'nothing is written without quorum; the operation resumes when quorum is restored' },
+    );
+    this.isUnanswered = isUnanswered(views);
+  }
+}
 
 /** The API of the cluster, with writes going to an endpoint whose view is quorate now (rule 4). */
 export async function quorateApi(context: ActContext, cluster: string): Promise<PveApi> {
@@ -99,13 +112,7 @@ export async function quorateApi(context: ActContext, cluster: string): Promise<
     viewRequests = requestViews();
     quorate = await firstQuorate(viewRequests);
   }
-  if (quorate === undefined)
-    throw new NoQuorumError(
-      `no endpoint of cluster ${cluster} has quorum: ${(await Promise.all(viewRequests)).map((v) => `${v.endpoint} ${v.error ?? 'has no quorum'}`).join('; ')}`,
-      {
-        hint: 'nothing is written without quorum; the operation resumes when quorum is restored',
-      },
-    );
+  if (quorate === undefined) throw new NoQuorumError(cluster, await Promise.all(viewRequests));
   api.useEndpoint(quorate.endpoint);
   return api;
 }

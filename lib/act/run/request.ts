@@ -164,12 +164,14 @@ async function decideOn(
   consentOf?: ConsentOf,
 ): Promise<Decision> {
   const { inventory, runtime } = context;
+  // The reads about the vmid must not age the observation. The preflight reads the proof again.
+  const now = runtime.clock.now();
   const { pendingCopies } = busyGuests(context);
   const prepared = await withOwnVmid(context, guest, request, seen.observation, consentOf);
   const [decision] = decide({
     inventory,
     ...seen,
-    now: runtime.clock.now(),
+    now,
     busy: new Map(),
     pendingCopies,
     request: prepared.request,
@@ -201,12 +203,13 @@ async function decideAll(
   { consentOf, isLimited = true }: { readonly consentOf?: ConsentOf; readonly isLimited?: boolean } = {},
 ): Promise<Decision[]> {
   const { inventory, runtime } = context;
+  const now = runtime.clock.now();
   const prepared = new Map<string, Awaited<ReturnType<typeof withOwnVmid>>>();
   for (const [guest, request] of failbackRequests)
     prepared.set(guest.name, await withOwnVmid(context, guest, request, observation, consentOf));
   const { busy, pendingCopies } = busyGuests(context);
   return decideBatch(
-    { inventory, observation, state, now: runtime.clock.now(), busy, pendingCopies },
+    { inventory, observation, state, now, busy, pendingCopies },
     new Map([...prepared].map(([name, { request }]) => [name, request])),
     { isLimited },
   ).map((decision) =>

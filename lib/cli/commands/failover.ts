@@ -83,8 +83,8 @@ export async function runFailover(args: FailoverArgs, invocation: Invocation): P
     const request = requestOf(args, guest);
     const {
       decisions: [decision],
-    } = await decideWithConfirmation(session, confirming, async () => [
-      await decideRequest(session, guest, request),
+    } = await decideWithConfirmation(session, confirming, async (context) => [
+      await decideRequest(context, guest, request),
     ]);
     if (decision === undefined) throw new Error('bug: a request has no decision');
     const plan = args.dryRun ? saveDryRunPlan(session, [decision], [request]) : null;
@@ -116,8 +116,8 @@ async function several(
         args,
       );
     const wishes = guests.map((guest) => [guest, requestOf(args, guest)] as const);
-    const { decisions, isAgreed } = await decideWithConfirmation(session, args, () =>
-      decideRequests(session, wishes),
+    const { decisions, isAgreed } = await decideWithConfirmation(session, args, (context) =>
+      decideRequests(context, wishes),
     );
     const requests = wishes.map(([, request]) => request);
     const plan = args.dryRun ? saveDryRunPlan(session, decisions, requests) : null;

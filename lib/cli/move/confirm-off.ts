@@ -2,12 +2,17 @@
 import { confirmNodeOff, confirmationText } from '../../act/fence/confirm.ts';
 import { InputError } from '../../util/errors.ts';
 import type { Decision } from '../../model/decision.ts';
-import { parseNodeKey } from '../../model/cluster/node-key.ts';
+import { fencesOf, parseNodeKey } from '../../model/cluster/node-key.ts';
 import { wrapLines } from '../../tell/formats/wrap.ts';
 import { listed } from '../../util/text.ts';
 import { prompterFor } from '../terminal/prompt.ts';
 import type { Session } from '../session.ts';
 import { operatorName } from '../user-name.ts';
+import type { ActContext } from '../../act/operation/context.ts';
+import { withRetryCommand } from '../../act/operation/repeat-reads.ts';
+import { decideOnCompleteReads } from '../../act/run/repeat-request.ts';
+import { blockingGate, stopAt } from '../../decide/gate.ts';
+import { confirmationStatus } from '../../decide/nodes/confirmed-off.ts';
 
 export interface ConfirmArgs {
   /** `--confirm-off`, as `cluster/node`. */
@@ -15,6 +20,7 @@ export interface ConfirmArgs {
   readonly despitePower: boolean;
   readonly dryRun: boolean;
   readonly json: boolean;
+  readonly planned?: boolean | undefined;
 }
 
 /**
@@ -24,13 +30,19 @@ export interface ConfirmArgs {
 export async function decideWithConfirmation(
   session: Session,
   args: ConfirmArgs,
-  decide: () => Promise<readonly Decision[]>,
+  decide: (context: ActContext) => Promise<readonly Decision[]>,
 ): Promise<{ readonly decisions: readonly Decision[]; readonly isAgreed: boolean }> {
   const { invocation, reporter, runtime } = session;
   const { io } = invocation;
   const note = (text: string): void =>
     reporter.report({ kind: 'note', level: 'info', container: null, text });
-  const decisions = await decide();
+  const since = runtime.clock.now();
+  const decideRepeatedly = async (isConfirmed: boolean): Promise<readonly Decision[]> => {
+    if (args.planned === true) return decide(session);
+    const found = await decideOnCompleteReads(session, { since, isConfirmed }, decide);
+    return isConfirmed ? found.map(withRetryAdvice) : found;
+  };
+  const decisions = await decideRepeatedly(args.confirmOff !== null || hasValidConfirmation(session));
   const asker = args.json || args.dryRun ? null : prompterFor(invocation);
   const approved = new Set<Decision>();
   let hasConfirmed = false;
@@ -58,9 +70,26 @@ export async function decideWithConfirmation(
     hasConfirmed = true;
   }
   return {
-    decisions: hasConfirmed ? await decide() : decisions,
+    decisions: hasConfirmed ? await decideRepeatedly(true) : decisions,
     isAgreed: approved.size === decisions.length,
   };
+}
+
+/** Whether an operator has run `fence confirm` before this command. */
+function hasValidConfirmation({ inventory, state, runtime }: Session): boolean {
+  const known = state.read();
+  return Object.keys(known.fenceConfirmed).some((place) => {
+    const fences = fencesOf(inventory, parseNodeKey(place));
+    return (confirmationStatus(place, fences, known, runtime.clock.now())?.leftMs ?? 0) > 0;
+  });
+}
+
+function withRetryAdvice(decision: Decision): Decision {
+  const obstacle = blockingGate(decision.gates);
+  if (obstacle === undefined) return decision;
+  const advised = { ...obstacle, flip: withRetryCommand(obstacle.flip, decision.container) };
+  const gates = decision.gates.map((gate) => (gate === obstacle ? advised : gate));
+  return stopAt(decision, 'blocked', advised, gates);
 }
 
 /** The nodes whose confirmation the guest waits for; none if something else blocks its failover, too. */

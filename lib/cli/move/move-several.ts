@@ -31,6 +31,7 @@ interface MoveResult {
   /** `running`: the operation was interrupted, and the next run resumes it. */
   readonly status: OperationOutcome['status'] | 'running';
   readonly text: string;
+  readonly next?: string | undefined;
 }
 
 /**
@@ -71,7 +72,7 @@ export async function moveSeveral(
   const notStarted = moving
     .filter(({ container }) => !ended.some((moveResult) => moveResult.container === container))
     .map(({ container }) => ({ container, text: 'still queued, or being handled by another run' }));
-  const all = [...left, ...notStarted, ...unfinished.map(({ container, text }) => ({ container, text }))];
+  const all = [...left, ...notStarted, ...unfinished];
   if (all.length === 0) return EXIT.ok;
   const failed = unfinished.some(({ status }) => status !== 'cancelled');
   throw new (failed ? FailedError : BlockedError)(...notMovedMessage(all, false));
@@ -81,18 +82,18 @@ export async function moveSeveral(
 async function runToEnd(session: Session, op: Operation): Promise<MoveResult> {
   const about = { container: op.container, operation: op.id };
   try {
-    const { status, text } = await executeOperation(session, op);
-    return { ...about, status, text };
+    const { status, text, next } = await executeOperation(session, op);
+    return { ...about, status, text, next };
   } catch (error) {
     rethrowUnlessExpected(error, session.signal);
-    return { ...about, status: 'running', text: messageOf(error) };
+    return { ...about, status: 'running', text: messageOf(error), next: error.hint };
   }
 }
 
 interface SkippedGuest {
   readonly container: string;
   readonly text: string;
-  readonly next?: string;
+  readonly next?: string | undefined;
 }
 
 function skippedGuest({ container, why, gates }: Decision): SkippedGuest {

@@ -4,7 +4,7 @@ import type { State } from '../../model/state/state.ts';
 import { nodesToConfirmTogether } from './wrong-plug.ts';
 
 /** A cluster lists a failed node as online for about nine seconds (docs/proxmox.md, “Node failure”). */
-const MEMBERSHIP_LAG_MS = 10_000;
+export const MEMBERSHIP_LAG_MS = 10_000;
 
 export interface ConfirmationStatus {
   readonly by: string;

@@ -236,6 +236,10 @@ export const State = z.object({
     .default({}),
   /** By `cluster/node`: an operator's confirmation that the node is off. */
   fenceConfirmed: z.record(z.string(), z.object({ at: z.number(), by: z.string() })),
+  /** By `cluster/node`: when ProxWarden last powered the node on. That voids earlier requests for a failover. */
+  poweredOnAt: z.record(z.string(), z.number()).optional(),
+  /** By `cluster/node`: its last power cycle. Until that is done, its "off" is no proof. */
+  powerCycles: z.record(z.string(), z.object({ at: z.number(), isDone: z.boolean() })).optional(),
   /** By `cluster/node`: when a node was last seen online. */
   lastSeenOnline: z.record(z.string(), z.number()),
   /** By `cluster/node`: the replicas of the node's guests, and when they were last read. */

@@ -6,7 +6,7 @@ import type * as z from 'zod';
 import type { Clock } from '../../util/clock.ts';
 import { InputError } from '../../util/errors.ts';
 import type { CallOptions, Call } from './transport.ts';
-import { isNetworkFailure, isUnknownNode, RequestError } from './failure.ts';
+import { isNetworkFailure, isPeerFailure, isUnknownNode, RequestError } from './failure.ts';
 import type { Login } from './tickets.ts';
 import { clusterSuffix } from '../../model/fragments.ts';
 
@@ -18,6 +18,7 @@ export interface EndpointRotation {
   readonly current: () => string;
   /** True for an endpoint that recently failed to respond, while another one did respond. */
   readonly recentlyUnresponsive: (endpoint: string) => boolean;
+  readonly unansweredReads: () => number;
   /** Sends to this endpoint only. Whether it responds also affects later calls. */
   readonly sendTo: <T>(
     endpoint: string,
@@ -40,6 +41,7 @@ export function createRotation(options: {
   if (first === undefined)
     throw new InputError(`cluster ${cluster} has no API endpoint; add at least one to api.endpoints`);
   let used = first;
+  let unansweredReads = 0;
   const unresponsiveSince = new Map<string, number>();
 
   /**
@@ -91,9 +93,11 @@ export function createRotation(options: {
       const next = left.splice(0, failures.some((error) => nodeMayHang(call, error)) ? left.length : 1);
       const answer = await Promise.any(next.map(tryEndpoint)).catch(() => null);
       if (answer === null) continue;
-      if ('refusal' in answer) throw answer.refusal;
-      return answer.data;
+      if ('data' in answer) return answer.data;
+      if (isPeerFailure(answer.refusal)) unansweredReads += 1;
+      throw answer.refusal;
     }
+    if (failures.some(isNetworkFailure)) unansweredReads += 1;
     throw failures.find(isUnknownNode) ?? combined(cluster, call, failures);
   }
 
@@ -110,6 +114,7 @@ export function createRotation(options: {
     },
     current: () => used,
     recentlyUnresponsive: (endpoint) => wasUnresponsive(endpoint) && !endpoints.every(wasUnresponsive),
+    unansweredReads: () => unansweredReads,
     sendTo,
     read,
     write,

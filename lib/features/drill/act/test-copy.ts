@@ -18,6 +18,7 @@ import type { OperationContext } from '../../../act/operation/steps.ts';
 import { runTask } from '../../../act/operation/task.ts';
 import type { DrillPlan } from './plan.ts';
 import { recordTestStart } from './standby.ts';
+import { isFresh } from '../../../decide/proof/evidence.ts';
 
 type Startable = Pick<DrillPlan, 'copy' | 'nets' | 'standby'>;
 
@@ -74,7 +75,8 @@ async function assertIsolated(
   api: PveApi,
   { copy, nets }: Startable,
 ): Promise<void> {
-  const { op, signal } = context;
+  const { op, runtime, signal } = context;
+  const readAt = runtime.clock.now();
   const there = await readCopy(context, api, copy);
   const what = `refusing to start ${guestLabel(copy)} on ${copy.node}`;
   const foreign = there === null ? 'it does not exist' : whyForeign(there, op);
@@ -92,6 +94,10 @@ async function assertIsolated(
   // The protection flag came from the archive. From now on it means that an operator wants to keep the copy.
   if (there.protection) await setConfig(context, api, there, { protection: false });
   await detachFromSource(context, api, there);
+  if (isFresh(readAt, runtime.clock.now())) return;
+  // On a slow API the first reads are stale by now.
+  const lock = (await api.resources({ signal })).guests.find(({ vmid }) => vmid === copy.vmid)?.lock;
+  if (lock != null) throw new BlockedError(`${what}: it is locked (${lock})`);
 }
 
 /** Why the guest is neither this test's restored copy nor the unmodified standby; null if it is one of them. */

@@ -1,0 +1,109 @@
+/** Notices stale and failed reads during one try of an operator's request, and whether the request still stands. */
+import {
+  isStaleOrBlind,
+  responseFrom,
+  whyRequestIsVoid,
+  type StandingRequest,
+} from '../../decide/proof/failed-reads.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { Target } from '../../model/inventory/inventory.ts';
+import { hasRequestedStart } from '../../model/phase.ts';
+import { BlockedError } from '../../util/errors.ts';
+import { formatDuration } from '../../util/units.ts';
+import { waitingFor } from '../../util/waits.ts';
+import type { ActContext } from './context.ts';
+import { failoverNodeCommand } from '../../decide/nodes/failover-advice.ts';
+
+/** The remaining nodes are slow just when one has failed, so a confirmed failover repeats its reads for this long. */
+export const REPEAT_LIMIT_MS = 30 * 60_000;
+const REPEAT_DELAY_MS = 2_000;
+
+/** Ends a request, however slow the reads are. */
+export class RequestEndedError extends BlockedError {}
+
+export class ReadWatch<Context extends ActContext> {
+  /** The context for the watched work. */
+  readonly context: Context;
+  readonly #unansweredBefore: number;
+  readonly #observations: Observation[] = [];
+  #isStaleOrBlind = false;
+
+  constructor(outer: Context) {
+    const onObserved: ActContext['onObserved'] = (observation, guests) => {
+      outer.onObserved?.(observation, guests);
+      this.#observations.push(observation);
+      this.#isStaleOrBlind = isStaleOrBlind(
+        observation,
+        guests,
+        outer.state.read(),
+        outer.runtime.clock.now(),
+      );
+    };
+    this.context = { ...outer, onObserved };
+    this.#unansweredBefore = unansweredReads(outer);
+  }
+
+  /** Whether a read was stale or got no response. Concurrent operations share their clients, and so their failures. */
+  get isIncomplete(): boolean {
+    return this.#isStaleOrBlind || unansweredReads(this.context) > this.#unansweredBefore;
+  }
+
+  /** What has responded of that node or its originals; null: nothing. */
+  responseFrom(node: Target): string | null {
+    const { inventory, state, operations } = this.context;
+    const started = new Set(
+      operations.running().flatMap((op) => (hasRequestedStart(op) ? [op.container] : [])),
+    );
+    const responses = this.#observations.map((observation) =>
+      responseFrom(node, { inventory, observation, state: state.read() }, started),
+    );
+    return responses.find((response) => response !== null) ?? null;
+  }
+
+  /** Throws RequestEndedError if the request is void, and deletes its confirmation, so that nothing else relies on it. */
+  async assertStands(request: StandingRequest): Promise<void> {
+    const { state } = this.context;
+    const why = this.responseFrom(request) ?? whyRequestIsVoid(request, state.read());
+    if (why === null) return;
+    await deleteConfirmation(this.context, request);
+    throw new RequestEndedError(`the request is void because ${why}`, {
+      hint: `run \`proxwarden status\`; if ${request.node} is down, run \`${failoverNodeCommand(this.context.inventory, request)}\``,
+    });
+  }
+}
+
+export async function deleteConfirmation({ state }: ActContext, { cluster, node }: Target): Promise<void> {
+  await state.update((s) => void delete s.fenceConfirmed[`${cluster}/${node}`]);
+}
+
+function unansweredReads({ apis }: ActContext): number {
+  return [...apis.values()].reduce((sum, api) => sum + api.unansweredReads(), 0);
+}
+
+/** Waits before the next try. The first time, it reports the obstacle. */
+export function waitToRepeat(
+  { reporter, runtime, signal }: ActContext,
+  first: { readonly container: string | null; readonly obstacle: string; readonly limitMs: number } | null,
+): Promise<void> {
+  if (first !== null)
+    reporter.report({
+      kind: 'note',
+      level: 'info',
+      container: first.container,
+      text: `the cluster responds slowly, so the reads are repeated for up to ${formatDuration(first.limitMs)} (${first.obstacle})`,
+    });
+  return waitingFor('the cluster to respond in time', runtime.clock.sleep(REPEAT_DELAY_MS, signal));
+}
+
+export function slowClusterError(
+  obstacle: string,
+  waitedMs: number,
+  names: readonly string[],
+): RequestEndedError {
+  return new RequestEndedError(
+    `the cluster has not responded in time for ${formatDuration(waitedMs)} (${obstacle})`,
+    {
+      hint: `check the load and the storages of the nodes, then run \`proxwarden failover ${names.join(' ')}\``,
+    },
+  );
+}

@@ -1,0 +1,121 @@
+/**
+ * Repeats the steps of a confirmed failover that fail for a stale or failed read. An automatic failover is decided again
+ * by the next run, but nothing would repeat an operator's request.
+ */
+import { confirmationStatus } from '../../decide/nodes/confirmed-off.ts';
+import { fencesOf } from '../../model/cluster/node-key.ts';
+import type { FailoverAction } from '../../model/decision.ts';
+import type { Target } from '../../model/inventory/inventory.ts';
+import type { Operation } from '../../model/operation.ts';
+import { hasRequestedStart, phaseOf } from '../../model/phase.ts';
+import { BlockedError, rethrowUnlessRequestFailed, rethrowUnlessStepFailed } from '../../util/errors.ts';
+import type { OperationOutcome } from './outcome.ts';
+import {
+  deleteConfirmation,
+  ReadWatch,
+  REPEAT_LIMIT_MS,
+  RequestEndedError,
+  slowClusterError,
+  waitToRepeat,
+} from './read-watch.ts';
+import { NoQuorumError, type OperationContext, type Step } from './steps.ts';
+import { failoverNodeCommand } from '../../decide/nodes/failover-advice.ts';
+
+/** A target that is silent for this long has failed or hangs, so the next one is tried. */
+const SILENT_TARGET_MS = 60_000;
+
+/** Whether an operator has requested this failover from a failed node. With `same-vmid`, an operation is deferred instead. */
+export function isConfirmedFailover(op: Operation): op is Operation & { readonly action: FailoverAction } {
+  const { action } = op;
+  return action?.mode === 'by-hand' && !action.sourceAlive && action.retire !== 'config-moved';
+}
+
+interface RepeatOptions {
+  /** The node that the work needs. */
+  readonly target?: Target | undefined;
+  /** Whether the original still takes precedence. Default: until the start is requested or a rollback begins. */
+  readonly isVoidable?: boolean | undefined;
+}
+
+/**
+ * Runs `work`, which must be safe to repeat, until it succeeds or fails on complete reads. Throws RequestEndedError after
+ * 30 minutes, if the request becomes void, or if its confirmation has expired.
+ */
+export async function repeatFailedReads<T>(
+  context: OperationContext,
+  work: (context: OperationContext) => Promise<T>,
+  { target, isVoidable }: RepeatOptions = {},
+): Promise<T> {
+  const { op, runtime, signal } = context;
+  if (!isConfirmedFailover(op)) return work(context);
+  const request = { ...op.action.from, since: op.createdAt };
+  let failedAt: number | null = null;
+  let targetSeenAt: number | null = null;
+  for (;;) {
+    const watch = new ReadWatch(context);
+    const mayVoid = (): boolean => isVoidable ?? (!hasRequestedStart(op) && phaseOf(op) !== 'rolling-back');
+    if (failedAt !== null && mayVoid()) await watch.assertStands(request);
+    try {
+      return await work(watch.context);
+    } catch (error) {
+      rethrowUnlessStepFailed(error, signal);
+      if (error instanceof RequestEndedError) throw error;
+      if (!watch.isIncomplete && !(error instanceof NoQuorumError && error.isUnanswered)) {
+        if (!(error instanceof BlockedError) || !mayVoid()) throw error;
+        if (watch.responseFrom(request) === null) throw expiredConfirmationError(context, request) ?? error;
+        await deleteConfirmation(context, request);
+        throw error;
+      }
+      if (mayVoid()) await watch.assertStands(request);
+      const now = runtime.clock.now();
+      if (targetSeenAt === null || (await responds(context, target))) targetSeenAt = now;
+      if (now - targetSeenAt >= SILENT_TARGET_MS) throw error;
+      // If the clock is set back, the wait still ends.
+      if (Math.abs(now - (failedAt ?? now)) >= REPEAT_LIMIT_MS)
+        throw slowClusterError(error.reason, REPEAT_LIMIT_MS, [op.container]);
+      const first = { container: op.container, obstacle: error.reason, limitMs: REPEAT_LIMIT_MS };
+      await waitToRepeat(context, failedAt === null ? first : null);
+      failedAt ??= now;
+    }
+  }
+}
+
+export function repeating({ name, run }: Step, target?: Target): Step {
+  return { name, run: (context, record) => repeatFailedReads(context, (c) => run(c, record), { target }) };
+}
+
+async function responds({ apis, signal }: OperationContext, target: Target | undefined): Promise<boolean> {
+  try {
+    return (
+      target === undefined || (await apis.get(target.cluster)?.nodeAnswers(target.node, { signal })) === true
+    );
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, signal);
+    return false;
+  }
+}
+
+/** Null unless a confirmation has expired during this operation. A rollback keeps the restored copy for the next one. */
+function expiredConfirmationError(context: OperationContext, from: Target): RequestEndedError | null {
+  const { op, inventory, state, runtime } = context;
+  const leftMsAt = (at: number): number | undefined =>
+    confirmationStatus(`${from.cluster}/${from.node}`, fencesOf(inventory, from), state.read(), at)?.leftMs;
+  if ((leftMsAt(op.createdAt) ?? 0) === 0 || leftMsAt(runtime.clock.now()) !== 0) return null;
+  return new RequestEndedError(`the confirmation that ${from.node} is powered off has expired`, {
+    hint: `if ${from.node} is still powered off, confirm that again with \`${failoverNodeCommand(inventory, from)}\``,
+  });
+}
+
+/** Advice that ends with a command, so that a request never ends without one. */
+export function withRetryCommand(advice: string | null | undefined, guest: string): string {
+  if (advice?.includes('`proxwarden ') === true) return advice;
+  const retry = `if ${guest} is still down, run \`proxwarden failover ${guest}\``;
+  return advice == null || advice === '' ? retry : `${advice}; ${retry}`;
+}
+
+/** Adds the next step to a confirmed failover that has not moved its guest. An error state has its own advice. */
+export function withNextStep(op: Operation, outcome: OperationOutcome): OperationOutcome {
+  return isConfirmedFailover(op) && (outcome.status === 'cancelled' || outcome.status === 'failed')
+    ? { ...outcome, next: withRetryCommand(outcome.next, op.container) }
+    : outcome;
+}

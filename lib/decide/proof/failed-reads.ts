@@ -1,0 +1,78 @@
+/** Distinguishes a refusal for lack of fresh reads, which is worth repeating, from a request that has become void. Pure. */
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
+import type { State } from '../../model/state/state.ts';
+import { MEMBERSHIP_LAG_MS } from '../nodes/confirmed-off.ts';
+import { showsSignOfLife } from '../nodes/unreachable-since.ts';
+import { isFresh } from './evidence.ts';
+import type { Situation } from '../../model/situation.ts';
+import { isForeign } from '../health/foreign-responses.ts';
+
+/** An observation is evaluated at most this long after it has ended. */
+const EVALUATED_WITHIN_MS = 1_000;
+
+/** Whether an observation of these guests that ended at `now` is too old for a proof, or has missed a whole cluster. */
+export function isStaleOrBlind(
+  { clusters }: Observation,
+  guests: readonly ProtectedGuest[],
+  { containers }: Pick<State, 'containers'>,
+  now: number,
+): boolean {
+  // The failed node's own cluster may be silent for good, if it is that node alone or has no target.
+  const isNeeded = ({ cluster, standalone }: ClusterView): boolean =>
+    guests.some(
+      ({ name, nodes }) =>
+        nodes.some((target) => target.cluster === cluster) &&
+        !(standalone && containers[name]?.current?.cluster === cluster),
+    );
+  return Object.values(clusters).some(
+    (view) =>
+      !isFresh(view.at, now + EVALUATED_WITHIN_MS) || (isUnanswered(view.endpoints) && isNeeded(view)),
+  );
+}
+
+/** Whether no endpoint has responded, and not because of a wrong token or certificate. */
+export function isUnanswered(endpoints: ClusterView['endpoints']): boolean {
+  return endpoints.every(({ failure }) => failure === 'network');
+}
+
+/** An operator's request to fail over from a node that has failed. */
+export interface StandingRequest extends Target {
+  /** When it was made, epoch ms. */
+  readonly since: number;
+}
+
+/** What has responded of a failed node or its originals; null: nothing. `started`: guests whose copies may respond. */
+export function responseFrom(
+  { cluster, node }: Target,
+  { inventory, observation: { clusters, probes }, state: { containers } }: Omit<Situation, 'now'>,
+  started: ReadonlySet<string>,
+): string | null {
+  const view = clusters[cluster];
+  if (
+    view?.nodes.some((seen) => seen.name === node && showsSignOfLife(seen)) === true ||
+    view?.endpoints.some((endpoint) => endpoint.ok && endpoint.node === node) === true
+  )
+    return `${node} has responded`;
+  for (const [name, results] of Object.entries(probes)) {
+    const current = containers[name]?.current;
+    const guest = inventory.guests[name];
+    // A proxy in front of the guest responds without it.
+    const answered = results.find(
+      (p) => p.answered && guest !== undefined && !isForeign(guest, containers[name], p),
+    );
+    if (answered !== undefined && current?.cluster === cluster && current.node === node && !started.has(name))
+      return `${name} on ${node} has responded (${answered.probe})`;
+  }
+  return null;
+}
+
+/** What other commands and runs have recorded that voids the request; null: it stands. */
+export function whyRequestIsVoid({ cluster, node, since }: StandingRequest, state: State): string | null {
+  const place = `${cluster}/${node}`;
+  if ((state.lastSeenOnline[place] ?? 0) > since + MEMBERSHIP_LAG_MS) return `${node} has responded`;
+  if ((state.poweredOnAt?.[place] ?? 0) >= since) return `${node} was powered on`;
+  return state.paused !== null && state.paused.since >= since
+    ? `${state.paused.by} has paused ProxWarden`
+    : null;
+}

@@ -1,0 +1,13 @@
+- cron
+- kill pve1
+- cron 3
+- run failover --node pve1 --confirm-off pve1
+- expect exit 4
+- expect said /has expired[^]*confirm that again with `proxwarden failover --node pve1`/
+- expect nothing runs of web
+- cron 2
+- answer yes
+- run failover --node pve1
+- expect exit 0
+- expect running web on pve2
+- expect 1 calls of /POST .*lxc vmid/

@@ -1,0 +1,15 @@
+- cron
+- kill pve1
+- cron 3
+- 'after /GET .nodes.pve2.tasks.*vzstart/: always /cluster.resources/ answers nothing'
+- run failover web &
+- wait 2m
+- run fence on pve1 --yes pve1
+- expect exit 0
+- expect said /cancelled failover/
+- no faults
+- join
+- wait 1m
+- cron 2
+- expect running web on pve1
+- expect 0 calls of /1000101.status.start/

@@ -1,0 +1,16 @@
+- cron
+- kill pve1
+- cron 3
+- always /cluster.resources/ answers nothing
+- run failover --node pve1 --confirm-off pve1
+- expect exit 4
+- expect said /has not responded in time for 30 min.*\n?.*`proxwarden failover web`/
+- expect no calls
+- no faults
+- 6 times /cluster.resources/ answers nothing
+- 'after /POST .cluster.ha.resources/: 8 times /cluster.status/ answers nothing'
+- 'after /POST .nodes.pve2.lxc vmid/: 9 times /lxc.1000101.config/ answers nothing'
+- run failover --node pve1 --confirm-off pve1
+- expect exit 0
+- expect running web on pve2
+- expect 1 calls of /POST .*lxc vmid/

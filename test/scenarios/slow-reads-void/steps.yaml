@@ -1,0 +1,21 @@
+- cron
+- kill pve1
+- cron 3
+- run fence confirm pve1
+- always /cluster.resources/ answers nothing
+- 'in 2m: run pause --for 1h &'
+- run failover web
+- expect said /void because anna has paused/
+- run unpause
+- no faults
+- run failover web
+- expect said /--confirm-off home.pve1/
+- expect no calls
+- 'after /GET .nodes.pve2.tasks.*vzstart/: always /cluster.resources/ answers nothing'
+- 'in 3m: at 10.0.0.101:80 refused'
+- 'in 210s: at 10.0.0.101:80 lab'
+- 'in 4m: no faults'
+- run failover web --confirm-off pve1
+- expect exit 4
+- expect said /void because web on pve1 has responded/
+- expect nothing runs of web
