@@ -1,14 +1,15 @@
 import { defineCommand } from '../lib/cli/command.ts';
 import { commonFlags } from '../lib/cli/arguments/options.ts';
-import { runNotify } from '../lib/cli/commands/notify.ts';
+import { runNotifyWithButtons } from '../lib/features/phone/cli/notify.ts';
 
 export const notify = defineCommand({
   flags: (y) =>
     commonFlags(y)
       .positional('action', {
-        choices: ['test', 'status'] as const,
+        choices: ['test', 'status', 'resume'] as const,
         demandOption: true,
-        describe: 'test sends a message to each target; status lists undelivered messages and their errors',
+        describe:
+          'test sends a message to each target; status lists undelivered messages and their errors; resume carries out a request from a phone, which runs do automatically',
       })
       .positional('names', {
         type: 'string',
@@ -18,5 +19,5 @@ export const notify = defineCommand({
       })
       .example('$0 notify test', 'send a test message to all targets')
       .example('$0 notify test phone', 'send it only to the target named phone'),
-  run: (args, invocation) => runNotify(args, invocation),
+  run: (args, invocation) => runNotifyWithButtons(args, invocation),
 });

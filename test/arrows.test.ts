@@ -23,7 +23,8 @@ const FEATURES: Readonly<Record<string, readonly string[]>> = {
   // A rehearsal starts only if doctor predicts that it can succeed.
   rehearsal: ['drill', 'doctor'],
   report: ['doctor'],
-  setup: ['doctor'],
+  phone: [],
+  setup: ['doctor', 'phone'],
 };
 
 /** Combines what the features add to check-and-failover. Only scripts/ imports it. */

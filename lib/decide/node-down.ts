@@ -52,7 +52,10 @@ export function nodesDown(situation: Situation, decisions: readonly Decision[]):
 }
 
 /** `fence confirm` refuses while a fence reports power, and does not count alone after a possibly wrong plug. */
-function wouldAcceptConfirmation({ observation, state }: Situation, { cluster, node }: Target): boolean {
+export function wouldAcceptConfirmation(
+  { observation, state }: Situation,
+  { cluster, node }: Target,
+): boolean {
   const hasPower = observation.clusters[cluster]?.fences.some(
     (read) => read.node === node && read.power === 'on',
   );

@@ -6,6 +6,7 @@ import type { RunFeatures } from '../cli/commands/check-and-failover.ts';
 import { startDueDrill } from './drill/cli/due-drill.ts';
 import { startDueStandbyRefresh } from './standby/cli/due-standby.ts';
 import { runDailyCheck } from './doctor/cli/daily-check.ts';
+import { servePhone } from './phone/cli/each-run.ts';
 
 export const RUN_FEATURES: RunFeatures = {
   async cleanUp(context, { observation, isHeld, mayDelete }) {
@@ -18,7 +19,11 @@ export const RUN_FEATURES: RunFeatures = {
   },
   dailyCheck: runDailyCheck,
   async beginDue(session, result) {
+    const problems = await servePhone(session, result);
     // Only one restore runs at a time.
-    return (await startDueStandbyRefresh(session, result)) ?? (await startDueDrill(session, result));
+    return [
+      ...problems,
+      ...((await startDueStandbyRefresh(session, result)) ?? (await startDueDrill(session, result))),
+    ];
   },
 };

@@ -8,6 +8,7 @@ import { confirmationStatus } from '../decide/nodes/confirmed-off.ts';
 import { fenceDoubt, type FenceDoubt } from '../decide/nodes/wrong-plug.ts';
 import type { State } from '../model/state/state.ts';
 import type { ViewDeps } from './view.ts';
+import { isBeingPowerCycled } from '../decide/proof/power-cycle.ts';
 
 /** Reads the fence status of `nodes`, and adds operators' confirmations that are still valid. */
 export async function addFences(
@@ -26,7 +27,10 @@ export async function addFences(
   );
   const reads = [...new Set([...nodes, ...failedTogether])].map(async (node): Promise<FenceStatus[]> => {
     const configs = cluster.nodes[node]?.fence ?? [];
-    const doubt = doubts.get(node) ?? null;
+    const isCycled = isBeingPowerCycled(state, `${cluster.name}/${node}`, runtime.clock.now());
+    const doubt = isCycled
+      ? { why: `${node} is being power-cycled`, others: [] }
+      : (doubts.get(node) ?? null);
     const found: FenceStatus[] = [];
     await Promise.all(
       // Read all fences concurrently, so that a failed node's unresponsive BMC doesn't delay a plug's reading until it

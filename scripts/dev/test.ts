@@ -19,16 +19,16 @@ const rest = process.argv.includes('--rest');
 const fast = process.argv.includes('--fast');
 const flags = process.argv.slice(2).filter((a) => a.startsWith('-') && a !== '--rest' && a !== '--fast');
 /**
- * Files that test nothing without an extra dependency: sshd, curl, ping, a browser, dpkg, network namespaces, or npm's
+ * Files that test nothing without an extra dependency: sshd, curl, ping, a browser, ntfy, dpkg, network namespaces, or npm's
  * cache. In the other files, the few tests that need one are skipped if it is missing.
  */
 const REST =
-  /^test\/(act\/(ask-agent|ask-copy|ask-vm|root-shell)|ci\/release|e2e\/(deb|git-install|init-shapes|newcomer-installs)|tell\/report\/page)\./;
+  /^test\/(act\/(ask-agent|ask-copy|ask-vm|root-shell)|ci\/release|e2e\/(deb|git-install|init-shapes|newcomer-installs)|phone\/ntfy|tell\/report\/page)\./;
 /** Skipped by `--fast`, which also runs only a sample of the scenarios and kill points (PROXWARDEN_TESTS). */
 const SLOW = [
   /^test\/(ci|contract|fuzz|random|real|waits)\//,
   /^test\/e2e\/(?!cli\.)/,
-  /^test\/(doctor\/(audit|faults|truth)|scenarios\/(batch|clusters|lost|overlap|own-time|rehearse|removal|runners|standby-runners|two-copies|typed)|state\/(crowd|cut))\./,
+  /^test\/(doctor\/(audit|faults|truth)|scenarios\/(batch|clusters|lost|overlap|own-time|rehearse|removal|runners|slow-api|standby-runners|two-copies|typed)|state\/(crowd|cut))\./,
   /^test\/(act\/(backups|broken-disk|failover|fence-agent|guard|pct|reconcile)|cli\/init[\w-]*|security\/install|docs\/(runbook|commands))\./,
 ];
 function isSelected(file: string): boolean {

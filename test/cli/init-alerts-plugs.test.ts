@@ -44,7 +44,7 @@ test('a target is added once it accepts a test alert', async (t) => {
   const topic = tokenSecret();
   const url = `http://${ntfy.host}/${topic}`;
   const page = 'https://status.example.org/';
-  const answers = ['pigeon', 'ntfy', '', 'ntfy', `http://${broken.host}/x`, 'ntfy', url];
+  const answers = ['pigeon', 'ntfy', '', 'ntfy', `http://${broken.host}/x`, 'ntfy', url, 'no'];
   await offerAlertTarget(result, person(...answers), context);
   assert.deepEqual([broken.requests.length, ntfy.requests.length], [1, 1]);
 

@@ -13,6 +13,7 @@ export interface Installed {
   readonly root: string;
   /** The program, as npm has linked it. */
   readonly bin: string;
+  readonly tarball: string;
 }
 
 /** Packs and installs the current build, without contacting a registry. It is deleted when the test ends. */
@@ -28,6 +29,7 @@ export function installPackage(t: Ends): Installed {
   npm(folder, 'install', '--offline', '--no-audit', '--no-fund', join(home, tarball));
   return {
     folder,
+    tarball: join(home, tarball),
     root: join(folder, 'node_modules', 'proxwarden'),
     bin: join(folder, 'node_modules', '.bin', 'proxwarden'),
   };

@@ -4,7 +4,7 @@ import { request } from 'undici';
 import * as z from 'zod';
 import { withDeadline } from '../../lib/util/clock.ts';
 import type { Driver, InLab, Site } from './driver.ts';
-import { until } from './wait.ts';
+import { until, type Patience } from './wait.ts';
 
 export type Params = Readonly<Record<string, string | number>>;
 type Method = 'GET' | 'POST' | 'PUT' | 'DELETE';
@@ -107,13 +107,23 @@ export class Cluster {
   }
 
   /** Writes to the API as root. If that starts a task, waits for it and rejects if it fails. */
-  async call(method: Exclude<Method, 'GET'>, path: string, params: Params = {}): Promise<void> {
+  async call(
+    method: Exclude<Method, 'GET'>,
+    path: string,
+    params: Params = {},
+    patience?: Patience,
+  ): Promise<void> {
     const upid = await this.begin(method, path, params);
     if (typeof upid !== 'string' || !upid.startsWith('UPID:')) return;
     const status = `/nodes/${upid.split(':')[1] ?? ''}/tasks/${encodeURIComponent(upid)}/status`;
-    const end = await until(this.#driver, `${upid} ends`, async () => {
-      return (await this.get(status, TaskStatus)).exitstatus;
-    });
+    const end = await until(
+      this.#driver,
+      `${upid} ends`,
+      async () => {
+        return (await this.get(status, TaskStatus)).exitstatus;
+      },
+      patience,
+    );
     if (!/^(OK|WARNINGS)/.test(end)) throw new Error(`${method} ${path}: ${end}`);
   }
 

@@ -1,5 +1,6 @@
 /** The smart plugs and the notification receiver that ProxWarden reaches over HTTP. */
 import * as z from 'zod';
+import { SimulatedNtfy } from '../scenarios/harness/ntfy.ts';
 
 const Notification = z.object({
   title: z.string(),
@@ -14,6 +15,7 @@ export type Power = (node: string, state: 'on' | 'off') => Promise<void>;
 
 export class Devices {
   readonly notifications: Notification[] = [];
+  readonly ntfy = new SimulatedNtfy();
   /** Plugs that report "off" and switch nothing, since their node gets its power elsewhere. */
   readonly bypassed = new Set<string>();
   readonly #power: Power;
@@ -48,9 +50,10 @@ export class Devices {
     if (state === 'off') this.#off.add(node);
   }
 
-  /** Handles `/plug/NODE[?turn=on|off]` and `/notify`, and returns the JSON body of the response. */
+  /** Handles `/plug/NODE[?turn=on|off]`, `/notify` and `/ntfy/…`, and returns the JSON body of the response. */
   async handle(path: string, body: string): Promise<string> {
     const { pathname, searchParams } = new URL(path, 'http://devices');
+    if (pathname.startsWith('/ntfy/')) return this.ntfy.handle(path.slice('/ntfy'.length), body).body;
     if (pathname === '/notify') {
       this.notifications.push(Notification.parse(JSON.parse(body)));
       return '{}';

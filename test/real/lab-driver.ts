@@ -112,6 +112,7 @@ export class LabDriver implements Driver {
       hookCodes: new Map(),
       hooksRun: [],
       mails: [],
+      ntfy: this.devices.ntfy,
       certificatesEnd: clock.now() + YEAR_MS,
       hex: countingHex(7),
       runnerAt: world.runnerAt,

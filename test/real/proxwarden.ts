@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { parseDocument } from 'yaml';
 import * as z from 'zod';
 import type { Cluster } from './cluster.ts';
-import type { Notification } from './devices.ts';
+import type { Devices, Notification } from './devices.ts';
 import type { Answers, Driver, Process, Result, Site } from './driver.ts';
 import { assertNoSplitBrain, type Patience } from './wait.ts';
 
@@ -55,6 +55,19 @@ export class ProxWarden {
   /** The notifications that were sent, oldest first. */
   get notifications(): readonly Notification[] {
     return this.#driver.devices.notifications;
+  }
+
+  get ntfy(): Devices['ntfy'] {
+    return this.#driver.devices.ntfy;
+  }
+
+  get ntfyUrl(): string {
+    return `${this.#driver.devicesUrl}/ntfy`;
+  }
+
+  /** The home directory and the transcript, for commands that this class does not start. */
+  get terminal(): { readonly directory: string; readonly log: (text: string) => void } {
+    return { directory: this.#driver.directory, log: (text) => this.#driver.log(text) };
   }
 
   get inventoryDirectory(): string {

@@ -292,12 +292,13 @@ function sourcesWith(word: string): string[] {
 
 // The drivers of automatic code can't switch on (test/act/fence-plugs.test.ts). A scenario fails when a plug is switched on by
 // anything but these commands (test/scenarios/harness/rules.ts). And only these commands can reach the other functions.
-test('rule 5, limited damage: only the operator commands `fence on NODE` and `rehearse NODE` power a node on', () => {
+test('rule 5, limited damage: only the operator commands `fence on NODE` and `rehearse NODE`, and a button on the phone, power a node on', () => {
+  const cycle = 'lib/features/phone/act/power-cycle.ts';
   const rehearsal = 'lib/features/rehearsal/act/steps.ts';
   const command = 'lib/features/rehearsal/cli/rehearse.ts';
   assert.deepEqual(
     sourcesWith('powerOnManually'),
-    ['lib/act/fence/manual-power.ts', rehearsal, 'lib/cli/commands/fence.ts'].toSorted(),
+    ['lib/act/fence/manual-power.ts', rehearsal, cycle, 'lib/cli/commands/fence.ts'].toSorted(),
   );
   assert.deepEqual(
     sourcesWith('powerSwitches'),
@@ -310,7 +311,7 @@ test('rule 5, limited damage: only the operator commands `fence on NODE` and `re
   );
   assert.deepEqual(
     sourcesWith('fence/manual-power.ts'),
-    [rehearsal, 'lib/act/run/watch-boot.ts', 'lib/cli/commands/fence.ts'].toSorted(),
+    [rehearsal, cycle, 'lib/act/run/watch-boot.ts', 'lib/cli/commands/fence.ts'].toSorted(),
   );
   assert.deepEqual(
     sourcesWith('watch-boot.ts'),
@@ -318,6 +319,7 @@ test('rule 5, limited damage: only the operator commands `fence on NODE` and `re
     'only it may cut the power again',
   );
   assert.deepEqual(sourcesWith('runFence'), ['lib/cli/commands/fence.ts', 'scripts/fence.ts'].toSorted());
+  assert.deepEqual(sourcesWith('act/power-cycle.ts'), ['lib/features/phone/cli/requests.ts']);
   assert.deepEqual(sourcesWith('act/rehearse.ts'), [command]);
   assert.deepEqual(sourcesWith('cli/rehearse.ts'), ['scripts/rehearse.ts']);
   const told = 'lib/features/rehearsal/tell/rehearsal.ts';

@@ -62,6 +62,10 @@ const deadline = (limit: string, ...tests: readonly string[]): Listed => ({
 const WAITS: Readonly<Record<string, Listed>> = {
   'lib/act/backup/backup-queue.ts': poll('three hours', SCENARIOS),
   'lib/act/failover/archive-original.ts': poll('15 min for the backup server’s verification', SCENARIOS),
+  'lib/features/phone/act/power-cycle.ts': poll('twelve tries, ten seconds apart', SCENARIOS),
+  'lib/features/phone/tell/ntfy.ts': deadline('ten seconds', 'phone/ntfy.test.ts'),
+  'lib/features/phone/tell/round-trip.ts': poll('two minutes', 'phone/buttons.test.ts'),
+  'lib/act/operation/read-watch.ts': poll('30 minutes', SCENARIOS),
   'lib/act/copy/wait-for-evidence.ts': poll(
     'none while it is proven that no other copy runs; each run resumes',
     SCENARIOS,

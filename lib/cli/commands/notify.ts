@@ -13,12 +13,17 @@ import { testMessage } from '../../tell/notify/message.ts';
 import { table } from '../../tell/formats/tables.ts';
 import { formatAgo } from '../../util/units.ts';
 
-interface NotifyArgs extends CommonArgs {
+export interface NotifyArgs extends CommonArgs {
   readonly action: 'test' | 'status';
   readonly names: readonly string[];
 }
 
-export async function runNotify(args: NotifyArgs, invocation: Invocation): Promise<ExitCode> {
+/** `testMore`: a feature's further test of a target. It returns what has passed, or null if it does not apply. */
+export async function runNotify(
+  args: NotifyArgs,
+  invocation: Invocation,
+  testMore: (target: NotifyTarget) => Promise<string | null>,
+): Promise<ExitCode> {
   const inventory = await openInventory(args, invocation);
   const targets = chosen(inventory.notify.to, args.names);
   return args.action === 'test' ? test() : status();
@@ -30,16 +35,17 @@ export async function runNotify(args: NotifyArgs, invocation: Invocation): Promi
       targets.map(async (target) => {
         try {
           await deliver(target, message, runtime, signal);
-          return { target: target.name, failure: null };
+          return { target: target.name, failure: null, more: await testMore(target) };
         } catch (error) {
           if (signal.aborted) throw error;
-          return { target: target.name, failure: messageOf(error) };
+          return { target: target.name, failure: messageOf(error), more: null };
         }
       }),
     );
-    if (args.json) io.out(toJson(results));
+    if (args.json) io.out(toJson(results.map(({ target, failure }) => ({ target, failure }))));
     else
-      for (const { target, failure } of results) printOut(io, failure ?? `${target}: test notification sent`);
+      for (const { target, failure, more } of results)
+        printOut(io, failure ?? `${target}: test notification sent${more === null ? '' : `, and ${more}`}`);
     return results.every(({ failure }) => failure === null) ? EXIT.ok : EXIT.failed;
   }
 

@@ -70,6 +70,12 @@ function bootingNode(
   const enough = Math.min(Math.floor(nodes.length / 2), boots.length - 1);
   const since = boots.toSorted((a, b) => a - b)[enough];
   const seenAt = state.lastSeenOnline[`${cluster}/${node}`] ?? -Infinity;
+  const cycledAt = state.powerCycles?.[`${cluster}/${node}`]?.at ?? -Infinity;
+  if (cycledAt > seenAt)
+    return {
+      what: `${node} was power-cycled ${formatAgo(cycledAt, now)}, and may still be booting`,
+      since: cycledAt,
+    };
   // A node without power does not boot; one that its watchdog has reset does.
   const off = findOffReading(
     view.fences.filter((read) => read.node === node && read.driver !== 'ha-watchdog'),

@@ -37,14 +37,30 @@ const ntfy = z.union([
         .describe('URL of the topic, or a reference to it.')
         .meta({ written: ['https://ntfy.sh/my-secret-topic'] }),
       token: f.secretRef.optional().describe('Reference to the access token of a protected topic.'),
+      confirm: z
+        .boolean()
+        .optional()
+        .describe(
+          'Adds buttons that confirm a failover. Anybody who can read the topic can press them. Default false.',
+        ),
       tls: serverTls,
     })
-    .transform(({ url, token, tls }, context): NotifyChannel => ({
-      kind: 'ntfy',
-      url,
-      ...(token === undefined ? {} : { token }),
-      ...tlsForUrl(url, tls, context),
-    })),
+    .transform(({ url, token, confirm = false, tls }, context): NotifyChannel => {
+      if (confirm && url.kind === 'url')
+        return f.refuse(
+          context,
+          'is a credential with confirm: true, so it must not be in the inventory',
+          'write file:PATH or env:NAME',
+          ['url'],
+        );
+      return {
+        kind: 'ntfy',
+        url,
+        ...(token === undefined ? {} : { token }),
+        ...(confirm ? { confirm } : {}),
+        ...tlsForUrl(url, tls, context),
+      };
+    }),
 ]);
 
 const telegram = f
@@ -228,6 +244,13 @@ const target = f
         context,
         via === undefined ? 'has no target type' : 'has more than one target type',
         `set exactly one of ${KINDS.join(', ')} per list entry`,
+      );
+    if (via.kind === 'ntfy' && via.confirm === true && given.when?.includes('needs-person') === false)
+      return f.refuse(
+        context,
+        'omits the alerts that have the buttons of confirm: true',
+        'add needs-person',
+        ['when'],
       );
     return { name: given.name ?? via.kind, topics: given.when ?? TOPICS, via };
   });

@@ -26,7 +26,13 @@ export type NotifyChannel =
       readonly from: string;
       readonly to: readonly string[];
     })
-  | (TlsOptions & { readonly kind: 'ntfy'; readonly url: UrlRef; readonly token?: SecretRef })
+  | (TlsOptions & {
+      readonly kind: 'ntfy';
+      readonly url: UrlRef;
+      readonly token?: SecretRef;
+      /** Its alerts have buttons that confirm a failover. */
+      readonly confirm?: true;
+    })
   | { readonly kind: 'slack' | 'discord'; readonly url: SecretRef }
   | (TlsOptions & {
       readonly kind: 'telegram';

@@ -19,6 +19,7 @@ import { addTo } from '../../util/lists.ts';
 import { listed } from '../../util/text.ts';
 import { blockingGate, plainEvidence, stoppingGate } from '../../decide/gate.ts';
 import { INTERNAL } from '../../model/internal.ts';
+import { isBeingPowerCycled } from '../../decide/proof/power-cycle.ts';
 
 /** Brief network problems resolve on their own, so they are reported only after this time. */
 const ALERT_DELAY_MS = 600_000;
@@ -38,7 +39,7 @@ export function alertsOf(result: RunResult, inventory: Inventory, now: number): 
     ...guestAlerts(result, inventory, now),
     ...bootOrderAlerts(result),
     ...visibilityAlerts(result),
-    ...poweredOffAlerts(result, inventory),
+    ...poweredOffAlerts(result, inventory, now),
     ...distrustedFenceAlerts(result, inventory),
     ...pauseAlerts(result, now),
     ...dailyCheckAlerts(result),
@@ -51,7 +52,9 @@ export function isShownInStatus(key: string): boolean {
 }
 
 /** Why a guest is not protected, and the operator's next step. */
-type AlertReason = Pick<Alert, 'text' | 'next' | 'delayMs' | 'replacesDown'> & { readonly title?: string };
+type AlertReason = Pick<Alert, 'text' | 'next' | 'delayMs' | 'replacesDown' | 'action'> & {
+  readonly title?: string;
+};
 
 function guestAlerts(result: RunResult, inventory: Inventory, now: number): Alert[] {
   const { state, decisions, findings, outcomes } = result;
@@ -210,11 +213,16 @@ function visibilityAlerts({ state, problems: all, decisions, observation }: RunR
  * Alerts for nodes that ProxWarden powered off. Their guests are safe elsewhere, and the node stays off until an
  * operator has investigated the failure.
  */
-function poweredOffAlerts({ state }: RunResult, inventory: Pick<Inventory, 'clusters'>): Alert[] {
+function poweredOffAlerts(
+  { state }: RunResult,
+  inventory: Pick<Inventory, 'clusters'>,
+  now: number,
+): Alert[] {
   return Object.entries(inventory.clusters).flatMap(([cluster, { nodes }]) =>
     Object.keys(nodes).flatMap((node) => {
       const place = `${cluster}/${node}`;
-      return poweredOffTime(state, place, state.lastSeenOnline[place] ?? 0) === null
+      return poweredOffTime(state, place, state.lastSeenOnline[place] ?? 0) === null ||
+        isBeingPowerCycled(state, place, now)
         ? []
         : [
             {

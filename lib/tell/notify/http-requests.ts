@@ -40,6 +40,13 @@ export function httpRequestOf(via: HttpVia, message: Message, read: (ref: Secret
           priority: NTFY_PRIORITY[urgency],
           tags: [NTFY_TAG[urgency]],
           click: message.url,
+          // A GET could publish too, but scanners and previews follow links.
+          actions: message.buttons?.map((button) => ({
+            action: 'http',
+            method: 'POST',
+            clear: true,
+            ...button,
+          })),
         },
         authorization,
       );

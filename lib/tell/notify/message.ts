@@ -15,6 +15,15 @@ export interface Message {
   readonly at: number;
   /** The status page that the message links to. */
   readonly url?: string | undefined;
+  /** Only ntfy shows them. */
+  readonly buttons?: readonly Button[];
+}
+
+/** A press posts `body` to `url`. */
+export interface Button {
+  readonly label: string;
+  readonly url: string;
+  readonly body: string;
 }
 
 export function testMessage(at: number): Message {
@@ -51,6 +60,12 @@ export function composeMessage(notices: readonly Notice[]): Message {
     containers: [...new Set(inOrder.flatMap(({ container }) => (container === null ? [] : [container])))],
     at: Math.max(...inOrder.map((notice) => notice.at)),
   };
+}
+
+/** Names the host for the commands in a message, because its reader may have several machines. */
+export function withHost(message: Message, host: string): Message {
+  const hasCommand = message.text.includes('`proxwarden ');
+  return hasCommand ? { ...message, text: `${message.text}\nRun proxwarden on ${host}.` } : message;
 }
 
 /** Drops redundant notices. For example, a guest that is up again needs no second "Resolved". */

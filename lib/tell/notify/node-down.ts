@@ -12,7 +12,7 @@ export function nodeDownAlert(
   { inventory, state, now }: Situation,
   { cluster, node, requested }: NodeDown,
   { from, backupAt }: FailoverAction,
-): Pick<Alert, 'title' | 'text' | 'next' | 'replacesDown'> {
+): Pick<Alert, 'title' | 'text' | 'next' | 'replacesDown' | 'action'> {
   const isAmbiguous = Object.keys(state.lastSeenOnline).some(
     (place) => place.endsWith(`/${node}`) && place !== `${cluster}/${node}`,
   );
@@ -22,5 +22,6 @@ export function nodeDownAlert(
     text: `a failover would lose ${formatSpan(lostMs)} of data (backup from ${formatMoment(backupAt ?? now, now)})`,
     next: `check the power and network cable of ${node}. If it has failed, run \`proxwarden failover --node ${isAmbiguous ? `${cluster}/` : ''}${node}\``,
     replacesDown: true,
+    action: { kind: 'failover', place: `${cluster}/${node}` },
   };
 }

@@ -33,6 +33,10 @@ export const Notice = z.object({
   unless: z.literal('failover').optional(),
   /** This notice reports the guest's outage, so the same message needs no `down` notice for it. */
   replacesDown: z.literal(true).optional(),
+  /** What the operator is asked to decide: a failover from this node (`cluster/node`). */
+  action: z.object({ kind: z.literal('failover'), place: z.string() }).optional(),
+  /** Sent to every target, whatever its topics. */
+  toAll: z.literal(true).optional(),
 });
 export type Notice = z.infer<typeof Notice>;
 
@@ -233,6 +237,7 @@ interface AlertContent {
   /** The operator's next step. */
   readonly next?: string;
   readonly replacesDown?: true;
+  readonly action?: Notice['action'];
 }
 
 /** A condition that requires operator action. */
@@ -277,15 +282,16 @@ export function reconcileAlerts(
   const addNotice = (
     key: string,
     urgency: Urgency,
-    { container, title, text, next, replacesDown }: AlertContent,
+    { container, title, text, next, replacesDown, action }: AlertContent,
   ): void =>
     void notices.push({
       ...createNotice(now, 'needs-person', urgency, container, title, text),
       key,
       ...(next === undefined ? {} : { next }),
       ...(replacesDown === undefined ? {} : { replacesDown }),
+      ...(action === undefined ? {} : { action }),
     });
-  for (const { key, delayMs = 0, reminderMs, replacesDown, ...content } of needs) {
+  for (const { key, delayMs = 0, reminderMs, replacesDown, action, ...content } of needs) {
     const earlier = getOwn(known, key);
     // The earlier condition has ended, and this is another one, such as the failure of the guest's new node.
     const before = earlier?.dormant === true && earlier.title !== content.title ? undefined : earlier;
@@ -301,6 +307,7 @@ export function reconcileAlerts(
       addNotice(`${key} ${now}`, reminderMs === undefined ? 'urgent' : 'warning', {
         ...content,
         ...(replacesDown === undefined ? {} : { replacesDown }),
+        action,
         title: `${content.title}${lasts}`,
       });
     ledger[key] = { since, toldAt: due ? now : toldAt, ...content };

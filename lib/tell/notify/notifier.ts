@@ -1,20 +1,25 @@
 /** Queues notices in the outbox and delivers them. */
-import type { Clock } from '../../util/clock.ts';
-import { messageOf } from '../../util/errors.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import { thisProcess } from '../../state/lock/owner.ts';
+import { messageOf, rethrowUnlessExpected } from '../../util/errors.ts';
 import type { NotifyTarget } from '../../model/inventory/notify.ts';
 import { redact } from '../../util/redact.ts';
 import type { OutboxStore } from './outbox.ts';
 import { plainText } from '../../util/text.ts';
 import { deliver, type DeliverRuntime } from './deliver.ts';
-import { composeMessage } from './message.ts';
+import { composeMessage, withHost, type Button, type Message } from './message.ts';
 import type { Notice } from './notices.ts';
 import { waitingFor } from '../../util/waits.ts';
 
 const TEXT_MAX = 2000;
 
+type ButtonSource = (target: NotifyTarget, notices: readonly Notice[]) => readonly Button[];
+
 export interface Notifier {
   /** Queues notices durably. Never throws, because a notification problem must not stop a failover. */
-  add(notices: readonly Notice[]): void;
+  add(notices: readonly Notice[], only?: NotifyTarget): void;
+  /** Sets the source of buttons. It is called for each delivery, so that no queued message contains a code. */
+  useButtons(source: ButtonSource): void;
   /** Like `add`, for notices that an earlier run should have sent. On first use they are only recorded as known. */
   recover(notices: readonly Notice[]): void;
   /** Sends the due messages, one per target. Failed messages stay in the outbox. Never rejects. */
@@ -26,12 +31,27 @@ export interface Notifier {
 export interface NotifierDeps {
   readonly targets: readonly NotifyTarget[];
   readonly outbox: OutboxStore;
-  readonly runtime: DeliverRuntime & { readonly clock: Clock };
+  readonly runtime: DeliverRuntime & Pick<Runtime, 'runner'>;
 }
 
 export function createNotifier({ targets, outbox, runtime }: NotifierDeps): Notifier {
   const failures: string[] = [];
   let last: Promise<void> = Promise.resolve();
+
+  let buttonsFor: ButtonSource = () => [];
+
+  function messageFor(target: NotifyTarget, notices: readonly Notice[]): Message {
+    const message = withHost(composeMessage(notices), (runtime.runner?.self ?? thisProcess()).host);
+    try {
+      const buttons = buttonsFor(target, notices);
+      return buttons.length === 0 ? message : { ...message, buttons };
+    } catch (error) {
+      // The alert matters more than its button.
+      rethrowUnlessExpected(error, undefined);
+      failures.push(error.message);
+      return message;
+    }
+  }
 
   async function flushNow(signal: AbortSignal | undefined): Promise<void> {
     if (targets.length === 0) return;
@@ -41,7 +61,10 @@ export function createNotifier({ targets, outbox, runtime }: NotifierDeps): Noti
         const own = due.filter((entry) => entry.target === target.name);
         if (own.length === 0) return;
         try {
-          const message = composeMessage(own.map((entry) => entry.notice));
+          const message = messageFor(
+            target,
+            own.map((entry) => entry.notice),
+          );
           await waitingFor(
             `${target.name} to accept a notification`,
             deliver(target, message, runtime, signal),
@@ -57,7 +80,7 @@ export function createNotifier({ targets, outbox, runtime }: NotifierDeps): Noti
     );
   }
 
-  function put(notices: readonly Notice[], silent: () => boolean): void {
+  function put(notices: readonly Notice[], recipients: () => readonly NotifyTarget[]): void {
     if (targets.length === 0 || notices.length === 0) return;
     const clean = notices.map((notice) => ({
       ...notice,
@@ -67,15 +90,16 @@ export function createNotifier({ targets, outbox, runtime }: NotifierDeps): Noti
       ...(notice.next === undefined ? {} : { next: plainText(redact(notice.next), TEXT_MAX) }),
     }));
     try {
-      outbox.add(clean, silent() ? [] : targets);
+      outbox.add(clean, recipients());
     } catch (error) {
       failures.push(`cannot queue the notification "${clean[0]?.title ?? ''}": ${messageOf(error)}`);
     }
   }
 
   return {
-    add: (notices) => put(notices, () => false),
-    recover: (notices) => put(notices, () => !outbox.exists()),
+    add: (notices, only) => put(notices, () => (only === undefined ? targets : [only])),
+    useButtons: (source) => void (buttonsFor = source),
+    recover: (notices) => put(notices, () => (outbox.exists() ? targets : [])),
     flush(signal) {
       // Flushes run in sequence. Notices added in the meantime go out with the next one.
       last = last

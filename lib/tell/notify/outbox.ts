@@ -128,8 +128,8 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
   };
 }
 
-function wants(topics: NotifyTarget['topics'], { topic, unless }: Notice): boolean {
-  if (topic === 'test') return true;
+function wants(topics: NotifyTarget['topics'], { topic, unless, toAll }: Notice): boolean {
+  if (topic === 'test' || toAll === true) return true;
   return topics.includes(topic) && (unless === undefined || !topics.includes(unless));
 }
 

@@ -20,7 +20,9 @@ export const defaultAlert = new Sequence(
       await proxwarden.pollUntil('the alert is sent', find);
       assert.deepEqual(find()?.containers.toSorted(), ['db', 'web']);
       const [, advised = ''] =
-        /a failover would lose \d.* of data[^`]*`proxwarden ([^`]+)`$/s.exec(find()?.text ?? '') ?? [];
+        /a failover would lose \d.* of data[^`]*`proxwarden ([^`]+)`\nRun proxwarden on \S+\.$/s.exec(
+          find()?.text ?? '',
+        ) ?? [];
       assert.equal(advised, `failover --node ${home}`);
       return advised;
     });

@@ -12,6 +12,7 @@ import type { Runner } from './runner.ts';
 import { shellOnLab } from './shell.ts';
 import { PLUGS } from './staged-lab.ts';
 import { TOKEN } from './world.ts';
+import { NTFY_HOST, NTFY_TOPIC, type SimulatedNtfy } from './ntfy.ts';
 
 const SHELL_LIMIT_MS = 60_000;
 
@@ -28,6 +29,7 @@ export interface Surroundings {
   readonly hooksRun: string[];
   /** The notifications that were sent. */
   readonly mails: { readonly at: number; readonly subject: string; readonly text: string }[];
+  readonly ntfy: SimulatedNtfy;
   /** When the nodes' certificates expire (epoch ms); null: no certificate can be seen. */
   readonly certificatesEnd: number | null;
   readonly hex: (bytes: number) => string;
@@ -60,7 +62,10 @@ export function runtimeOf(
   };
   const host = runner.machine?.node ?? 'runner';
   const its = {
-    handle: (node: string, request: LabRequest) => labs.serve(node, request, runner),
+    handle: async (node: string, request: LabRequest) =>
+      node === NTFY_HOST
+        ? runner.alive(Promise.resolve()).then(() => around.ntfy.handle(request.path, request.body))
+        : labs.serve(node, request, runner),
   };
   const api = labDispatcher(its, clock, (origin) => {
     const address = resolve(new URL(origin).hostname, labs.all, network);
@@ -69,11 +74,16 @@ export function runtimeOf(
   });
   const plugsAt = (origin: string): string => {
     if (!responds(new URL(origin).hostname, labs.all, network)) throw new LabUnreachable(origin, 'timeout');
-    return PLUGS;
+    return new URL(origin).hostname === NTFY_HOST ? NTFY_HOST : PLUGS;
   };
   return {
     clock: own,
-    env: { PROXWARDEN_TOKEN: TOKEN, SUDO_USER: 'anna', ...variables },
+    env: {
+      PROXWARDEN_TOKEN: TOKEN,
+      SUDO_USER: 'anna',
+      NTFY_URL: `http://${NTFY_HOST}/${NTFY_TOPIC}`,
+      ...variables,
+    },
     randomHex: around.hex,
     dispatcher: () => Promise.resolve(api),
     httpDispatcher: () => Promise.resolve(labDispatcher(its, clock, plugsAt)),

@@ -13,6 +13,7 @@ import { OutdatedBoots } from './outdated-boot.ts';
 import type { Network } from './prober.ts';
 import type { Runner } from './runner.ts';
 import { SECRET } from './world.ts';
+import { readQuestions } from '../../../lib/features/phone/state/questions.ts';
 
 /** Stops of a copy that neither a node failure nor an operator has caused. */
 const HARM = / by (proxwarden@\S+|itself|lxc-stop -k)$| (to be destroyed|for its backup)$/;
@@ -162,6 +163,11 @@ export class Rules {
     // fault.
     if (runner?.command.startsWith('rehearse ') === true)
       if (turn === 'on' || runner.command !== `rehearse ${node}`) return;
+    // A power cycle from the phone is attended, if its journal has it.
+    if (turn === 'on' && runner?.command.startsWith('notify resume') === true) {
+      const { requests } = readQuestions({ state: { dir: this.#stateOf(runner) } });
+      if (requests.some(({ place, mayBeOff }) => mayBeOff && place.endsWith(`/${node}`))) return;
+    }
     if (turn === 'on') this.#break(`5: ${node} was powered on`);
     const status = this.#labs.nodes().find((n) => n.name === node);
     if (status?.power !== 'on') return;

@@ -20,6 +20,7 @@ import type { Runner } from './runner.ts';
 import { ON_CLUSTER, RunnerMachines } from './runner-machines.ts';
 import { PLUGS, type StagedLab } from './staged-lab.ts';
 import type { WorldFile } from './world.ts';
+import { SimulatedNtfy } from './ntfy.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -49,6 +50,7 @@ export class Stage implements Surroundings {
   readonly hookCodes = new Map<string, number>();
   readonly hooksRun: string[] = [];
   readonly mails: { readonly at: number; readonly subject: string; readonly text: string }[] = [];
+  readonly ntfy = new SimulatedNtfy();
   certificatesEnd: number | null = null;
   readonly hex: (bytes: number) => string;
   readonly runnerAt: string;
@@ -111,6 +113,8 @@ export class Stage implements Surroundings {
       this.stateOf(runner.name),
     );
     this.machines = new RunnerMachines(world, this);
+    this.ntfy.onReceived = ({ title, actions }) =>
+      this.note('phone', [title, ...actions.map(({ label }) => `button: ${label}`)].join('; '));
     for (const [, lab] of this.labs.named) {
       lab.rules = this.rules;
       lab.onChange(() => this.#events());

@@ -29,6 +29,7 @@ import { migrate, migrationOf } from './migration.ts';
 import { crashOf, deathOfSave, hangOf, saveOf, startOf, stopOf, wordOf } from './people.ts';
 import type { Answer } from './prober.ts';
 import type { Stage } from './stage.ts';
+import { PHONE_SENTENCES } from './phone-steps.ts';
 
 type Act = (stage: Stage, ...groups: string[]) => void | Promise<void>;
 interface Sentence {
@@ -200,6 +201,7 @@ const sentences: readonly Sentence[] = [
   { pattern: /^no faults$/, act: noFaults, shown: true },
   { pattern: /^two copies may run$/, act: (s) => void (s.rules.twoExpected = true), shown: true },
   { pattern: /^a pool may run full$/, act: (s) => void (s.rules.harmExpected = true), shown: true },
+  ...PHONE_SENTENCES,
   { pattern: /^expect (.+)$/, act: (s, what) => expectation(s, what) },
 ];
 

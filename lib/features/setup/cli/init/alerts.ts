@@ -10,6 +10,7 @@ import { storeSecret, trialOf, type DeviceEntry } from './device-entry.ts';
 import type { InitResult } from './init.ts';
 import { editInventoryFile } from './inventory-file.ts';
 import type { InitContext } from './types.ts';
+import { offerButtons, offerOfflineAccepted } from './buttons.ts';
 
 type AskTarget = (asker: Prompter) => Promise<DeviceEntry>;
 
@@ -66,8 +67,10 @@ export async function offerAlertTarget(
     const entry = await getOwn(TARGETS, kind)?.(asker);
     if (entry === undefined) log(`Enter one of ${kinds}, or none.`);
     else if (await passesTest(entry, context)) {
-      const to = [storeSecret(entry, kind, result, context)];
+      const withButtons = kind === 'ntfy' ? await offerButtons(entry.secret, asker, context) : null;
+      const to = [storeSecret(withButtons ?? entry, kind, result, context)];
       editInventoryFile(result.file, (text) => withNotify(text, { to }));
+      if (withButtons !== null) await offerOfflineAccepted(result.file, asker, context);
       return;
     }
   }

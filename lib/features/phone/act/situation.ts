@@ -1,0 +1,70 @@
+/** Reads the situation of a failed node for a request from the phone. */
+import type { ActContext } from '../../../act/operation/context.ts';
+import { observeGuestsFresh } from '../../../act/operation/observe-fresh.ts';
+import { ReadWatch } from '../../../act/operation/read-watch.ts';
+import { busyGuests, failoverUnderWay } from '../../../act/operation/running.ts';
+import { decideOnCompleteReads } from '../../../act/run/repeat-request.ts';
+import { applyObservation } from '../../../act/run/update-state.ts';
+import { parseNodeKey } from '../../../model/cluster/node-key.ts';
+import type { Observation } from '../../../model/cluster/observation.ts';
+import type { Decision } from '../../../model/decision.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import { BlockedError } from '../../../util/errors.ts';
+import type { NodeSituation } from '../decide/choices.ts';
+import { whyOutdated } from '../decide/codes.ts';
+import type { PhoneRequest } from '../model/questions.ts';
+
+export function situationOf(context: ActContext, observation: Observation): NodeSituation {
+  const { inventory, state, runtime } = context;
+  const { busy, pendingCopies } = busyGuests(context);
+  const isFailoverRunning = failoverUnderWay(context) !== null;
+  return {
+    inventory,
+    observation,
+    state: state.read(),
+    now: runtime.clock.now(),
+    busy,
+    pendingCopies,
+    isFailoverRunning,
+  };
+}
+
+/** The protected guests that were last seen on that node. */
+export function guestsOn({ inventory, state }: ActContext, place: string): ProtectedGuest[] {
+  const { containers } = state.read();
+  return Object.values(inventory.guests).filter(({ name, mode }) => {
+    const at = containers[name]?.current;
+    return mode === 'protect' && at != null && `${at.cluster}/${at.node}` === place;
+  });
+}
+
+/**
+ * Decides on fresh reads, and repeats stale or failed ones as `failover` does. Throws BlockedError if the request is
+ * void, or if the time is up.
+ */
+export async function decideFresh(
+  outer: ActContext,
+  request: PhoneRequest,
+  decide: (situation: NodeSituation) => readonly Decision[],
+): Promise<{ readonly situation: NodeSituation; readonly decisions: readonly Decision[] }> {
+  const { place, acceptedAt: since, choice } = request;
+  const guests = guestsOn(outer, place);
+  const at = parseNodeKey(place);
+  if (guests.length === 0) throw new BlockedError(`no protected guest is left on ${at.node}`);
+  const situations: NodeSituation[] = [];
+  const isConfirmed = choice.kind === 'failover';
+  const decisions = await decideOnCompleteReads(outer, { since, isConfirmed }, async (context) => {
+    const watch = new ReadWatch(context);
+    const observation = await observeGuestsFresh(watch.context, guests, { neighbours: true });
+    const state = await applyObservation(context, observation, { count: false });
+    await watch.assertStands({ ...at, since });
+    const why = whyOutdated(request, state, context.inventory.digest);
+    if (why !== null) throw new BlockedError(why);
+    const situation = situationOf(context, observation);
+    situations[0] = situation;
+    return decide(situation);
+  });
+  const [situation] = situations;
+  if (situation === undefined) throw new Error('bug: a decision without a situation');
+  return { situation, decisions };
+}

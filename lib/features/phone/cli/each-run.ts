@@ -1,0 +1,168 @@
+/** The phone's part of a run: voids outdated buttons, reads replies, starts accepted requests, and asks again. */
+import type { RunResult } from '../../../act/check-and-failover.ts';
+import { operationsRelyingOnFence } from '../../../act/fence/dependent-operations.ts';
+import { directoryFlags } from '../../../cli/directories.ts';
+import type { Session } from '../../../cli/session.ts';
+import { nodesDown } from '../../../decide/node-down.ts';
+import { responseFrom } from '../../../decide/proof/failed-reads.ts';
+import { parseNodeKey } from '../../../model/cluster/node-key.ts';
+import { hasRequestedStart } from '../../../model/phase.ts';
+import { openOutbox } from '../../../tell/notify/outbox.ts';
+import { messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
+import { guestsOn, situationOf } from '../act/situation.ts';
+import { reviewNode } from '../decide/choices.ts';
+import { consumeReplies, isExpired, isPollDue, whyOutdated } from '../decide/codes.ts';
+import { phoneTargets, siblingUrl, type PhoneTarget } from '../model/channel.ts';
+import type { Code } from '../model/questions.ts';
+import { readQuestions, updateQuestions } from '../state/questions.ts';
+import { announcement, labelOf } from '../tell/messages.ts';
+import { pollReplies, topicUrlOf } from '../tell/ntfy.ts';
+import { enableReviewButtons } from './buttons.ts';
+import { announce, isAbandoned } from './requests.ts';
+
+/** A new process has this long to take its request. */
+const START_WITHIN_MS = 30_000;
+
+/** Returns the errors. None of them stops the run, or keeps a node from being powered on. */
+export async function servePhone(session: Session, result: RunResult): Promise<string[]> {
+  const targets = phoneTargets(session.inventory.notify);
+  const problems: string[] = [];
+  const attempt = async (work: () => Promise<void> | void): Promise<void> => {
+    try {
+      await work();
+    } catch (error) {
+      rethrowUnlessExpected(error, session.signal);
+      problems.push(error.hint === undefined ? error.message : `${error.message} → ${error.hint}`);
+    }
+  };
+  enableReviewButtons(session);
+  await attempt(() => voidOutdatedCodes(session, result));
+  for (const target of targets) await attempt(() => readReplies(session, target));
+  await attempt(async () => void problems.push(...(await startRequests(session))));
+  for (const target of targets) await attempt(() => askAgain(session, target, result));
+  return [...new Set(problems)];
+}
+
+function voidOutdatedCodes(session: Session, { observation }: RunResult): void {
+  const { codes } = readQuestions(session);
+  if (codes.length === 0) return;
+  const { inventory, operations, runtime } = session;
+  const [state, now] = [session.state.read(), runtime.clock.now()];
+  const started = new Set(
+    operations.running().flatMap((op) => (hasRequestedStart(op) ? [op.container] : [])),
+  );
+  const whyVoid = (code: Code): string | null => {
+    const at = parseNodeKey(code.place);
+    if (!phoneTargets(inventory.notify).some(({ name }) => name === code.target)) return 'they were disabled';
+    const isDecision = code.choice.kind !== 'review';
+    const isMoving = operationsRelyingOnFence(session, at).some(
+      ({ createdAt }) => createdAt > code.offeredAt,
+    );
+    if ((isDecision && isMoving) || guestsOn(session, code.place).length === 0) return 'a failover has begun';
+    const response = isDecision ? responseFrom(at, { inventory, observation, state }, started) : null;
+    return (
+      whyOutdated(code, state, inventory.digest) ??
+      response ??
+      (isExpired(code, now) ? 'they have expired' : null)
+    );
+  };
+  const ended = codes.flatMap((code) => {
+    const why = whyVoid(code);
+    return why === null ? [] : [{ code, why }];
+  });
+  if (ended.length === 0) return;
+  // The buttons of one message have the same notice, which is sent once.
+  for (const { code, why } of ended.filter((entry) => entry.code.choice.kind !== 'review')) {
+    const asksAgain = isExpired(code, now) && whyOutdated(code, state, inventory.digest) === null;
+    const text = `The buttons of the last question no longer work because ${why}. They have changed nothing.`;
+    session.notifier.add([announcement(code, { title: 'question closed', text, at: now, asksAgain })]);
+  }
+  updateQuestions(session, (questions) => {
+    questions.codes = questions.codes.filter(({ hash }) => !ended.some(({ code }) => code.hash === hash));
+  });
+}
+
+async function readReplies(session: Session, target: PhoneTarget): Promise<void> {
+  const { runtime, signal } = session;
+  const { name } = target;
+  const known = readQuestions(session).replyTopics[name];
+  if (known === undefined || !isPollDue(known, runtime.clock.now())) return;
+  // Of several hosts that run in the same second, only one polls.
+  const topic = updateQuestions(session, ({ replyTopics: { [name]: own } }) =>
+    own !== undefined && isPollDue(own, runtime.clock.now())
+      ? Object.assign(own, { polledAt: runtime.clock.now() })
+      : null,
+  );
+  if (topic === null) return;
+  const url = siblingUrl(topicUrlOf(target, runtime.env), topic.name);
+  const replies = await pollReplies(target, { url, after: topic.after }, runtime, signal);
+  const now = runtime.clock.now();
+  const accepted = updateQuestions(session, (questions) => {
+    const own = questions.replyTopics[name];
+    if (own?.name !== topic.name) return [];
+    own.limited = replies === 'limited' ? own.limited + 1 : 0;
+    if (replies === 'limited') return [];
+    own.after = replies.last ?? own.after;
+    return consumeReplies(questions, { target: name, replies: replies.texts, now });
+  });
+  for (const request of accepted.filter(({ choice }) => choice.kind !== 'review')) {
+    const label = labelOf(request.choice, parseNodeKey(request.place).node);
+    const text = `"${label}" was pressed on ${name}. ProxWarden checks all preconditions again, and then acts.`;
+    announce(session, request, { title: 'request accepted', text, asksAgain: false });
+  }
+}
+
+/** A request may take hours, so it gets a separate process, and another one if that dies. */
+async function startRequests(session: Session): Promise<string[]> {
+  const { runtime, args, invocation } = session;
+  const now = runtime.clock.now();
+  const due = readQuestions(session).requests.filter(
+    (request) => isAbandoned(session, request) && Math.abs(now - request.startedAt) >= START_WITHIN_MS,
+  );
+  const problems: string[] = [];
+  for (const { place } of due) {
+    updateQuestions(session, ({ requests }) => {
+      for (const own of requests)
+        if (own.place === place) Object.assign(own, { starts: own.starts + 1, startedAt: now });
+    });
+    try {
+      await runtime.detach(['notify', 'resume', ...directoryFlags(args, invocation)], {});
+    } catch (error) {
+      problems.push(
+        `cannot start the request for ${place}: ${messageOf(error)} → run \`proxwarden notify resume\``,
+      );
+    }
+  }
+  return problems;
+}
+
+/** As long as a node waits for an operator, the target has a Review button that works. */
+function askAgain(session: Session, own: PhoneTarget, { observation, decisions }: RunResult): void {
+  const { name } = own;
+  if (!decisions.some(({ kind }) => kind === 'blocked')) return;
+  const situation = situationOf(session, observation);
+  const { codes, requests } = readQuestions(session);
+  const queued = openOutbox(session.state.dir, session.runtime).waiting();
+  for (const at of nodesDown(situation, decisions)) {
+    const place = `${at.cluster}/${at.node}`;
+    const isOpen =
+      requests.some((request) => request.place === place) ||
+      codes.some((code) => code.place === place && (code.target === name || code.choice.kind !== 'review')) ||
+      queued.some(({ target, notice }) => target === name && notice.action?.place === place);
+    const isMoving = operationsRelyingOnFence(session, at).length > 0;
+    const isBooting = decisions.some(
+      ({ current, gates }) =>
+        current?.node === at.node && gates.some(({ gate, ok }) => gate === 'boot' && !ok),
+    );
+    if (isOpen || isMoving || isBooting || reviewNode(situation, at).choices.length === 0) continue;
+    // Without a usable topic, each run would send another message without a button.
+    topicUrlOf(own, session.runtime.env);
+    const content = {
+      title: 'still down',
+      text: 'Its guests are waiting for your decision.',
+      asksAgain: true,
+    };
+    const notice = announcement({ place, offeredAt: situation.now }, { ...content, at: situation.now });
+    session.notifier.add([{ ...notice, key: `${notice.key} ${name}`, urgency: 'urgent' }], own);
+  }
+}

@@ -1,0 +1,135 @@
+/** Carries out the requests that a run has accepted from the phone. */
+import { estimatorFromJournals } from '../../../act/operation/journals.ts';
+import { REPEAT_LIMIT_MS } from '../../../act/operation/read-watch.ts';
+import { moveSeveral } from '../../../cli/move/move-several.ts';
+import type { Session } from '../../../cli/session.ts';
+import { parseNodeKey } from '../../../model/cluster/node-key.ts';
+import { livenessOf, thisProcess } from '../../../state/lock/owner.ts';
+import { deliver } from '../../../tell/notify/deliver.ts';
+import type { Notice } from '../../../tell/notify/notices.ts';
+import { BlockedError, rethrowUnlessStepFailed } from '../../../util/errors.ts';
+import { formatDuration } from '../../../util/units.ts';
+import { approveFailover } from '../act/approve-failover.ts';
+import { powerCycle } from '../act/power-cycle.ts';
+import { decideFresh, guestsOn } from '../act/situation.ts';
+import { reviewNode } from '../decide/choices.ts';
+import { phoneTargets } from '../model/channel.ts';
+import type { PhoneRequest } from '../model/questions.ts';
+import { updateQuestions } from '../state/questions.ts';
+import { announcement, questionOf } from '../tell/messages.ts';
+import { createButtons } from './buttons.ts';
+import { outageOf } from '../decide/codes.ts';
+import { failoverNodeCommand } from '../../../decide/nodes/failover-advice.ts';
+
+/**
+ * After this time a process on another host counts as dead. If it is not, no harm is done: a guest has one operation at
+ * a time, and a resumed power cycle only powers on.
+ */
+const REMOTE_LEASE_MS = 5 * 60_000;
+/** A request that keeps killing its process is given up. */
+const MAX_STARTS = 5;
+
+/** Whether no process is carrying out the request. */
+export function isAbandoned({ runtime }: Session, { lease }: PhoneRequest): boolean {
+  if (lease === null) return true;
+  const liveness = (runtime.runner?.liveness ?? livenessOf)(lease);
+  if (liveness === 'alive') return false;
+  return liveness === 'dead' || Math.abs(runtime.clock.now() - lease.heartbeatAt) > REMOTE_LEASE_MS;
+}
+
+/** Notifies all targets, and records the message in the history. */
+export function announce(
+  { notifier, reporter, runtime }: Session,
+  request: PhoneRequest,
+  content: Pick<Notice, 'title' | 'text' | 'next'> & { readonly asksAgain: boolean },
+): void {
+  const notice = announcement(request, { ...content, at: runtime.clock.now() });
+  reporter.report({ kind: 'note', level: 'warn', container: null, text: `${notice.title}. ${notice.text}` });
+  notifier.add([notice]);
+}
+
+/**
+ * Takes one request and carries it out; returns false if none was waiting. If the process is interrupted, the request
+ * stays for the next run. Throws the error that it has announced.
+ */
+export async function carryOutRequest(session: Session): Promise<boolean> {
+  const { runtime, signal } = session;
+  const request = updateQuestions(session, ({ requests }) => {
+    const lease = { ...(runtime.runner?.self ?? thisProcess()), heartbeatAt: runtime.clock.now() };
+    const waiting = requests.find((candidate) => isAbandoned(session, candidate));
+    return waiting === undefined ? null : Object.assign(waiting, { lease });
+  });
+  if (request === null) return false;
+  const end = (): void =>
+    updateQuestions(session, (questions) => {
+      questions.requests = questions.requests.filter(
+        ({ place, acceptedAt }) => place !== request.place || acceptedAt !== request.acceptedAt,
+      );
+    });
+  try {
+    await carryOut(session, request);
+  } catch (error) {
+    rethrowUnlessStepFailed(error, signal);
+    const next =
+      error.hint ?? `run \`${failoverNodeCommand(session.inventory, parseNodeKey(request.place))}\``;
+    const asksAgain = request.outage === outageOf(session.state.read(), request.place);
+    announce(session, request, {
+      title: 'request not completed',
+      text: `${error.message}.`,
+      next,
+      asksAgain,
+    });
+    end();
+    throw error;
+  }
+  end();
+  return true;
+}
+
+async function carryOut(session: Session, request: PhoneRequest): Promise<void> {
+  const { choice, place, acceptedAt, starts, mayBeOff } = request;
+  if (
+    !mayBeOff &&
+    (starts > MAX_STARTS || Math.abs(session.runtime.clock.now() - acceptedAt) > REPEAT_LIMIT_MS)
+  )
+    throw new BlockedError('the request was interrupted, and is too old to be resumed');
+  switch (choice.kind) {
+    case 'review':
+      return sendQuestion(session, request);
+    case 'failover': {
+      const decisions = await approveFailover(session, request, choice);
+      if (decisions.length > 0)
+        await moveSeveral(session, { decisions }, { dryRun: false, json: false, yes: true });
+      return;
+    }
+    case 'power-cycle': {
+      await powerCycle(session, request);
+      const graceMs = Math.max(0, ...guestsOn(session, place).map(({ rebootGraceMs }) => rebootGraceMs));
+      const text = `If its guests are not up within ${formatDuration(graceMs)} (rebootGrace), ProxWarden asks again.`;
+      return announce(session, request, { title: 'powered off and on again', text, asksAgain: false });
+    }
+  }
+}
+
+/** Sends the deciding buttons past the outbox: a question that arrived late would show old evidence. */
+async function sendQuestion(session: Session, request: PhoneRequest): Promise<void> {
+  const { inventory, runtime, signal } = session;
+  const { place } = request;
+  const at = parseNodeKey(place);
+  const target = phoneTargets(inventory.notify).find(({ name }) => name === request.target);
+  if (target === undefined) throw new BlockedError(`the buttons of ${request.target} were disabled`);
+  const { situation } = await decideFresh(session, request, (seen) => reviewNode(seen, at).decisions);
+  const review = reviewNode(situation, at);
+  const choices = review.choices.length === 0 ? [{ kind: 'review' } as const] : review.choices;
+  const buttons = createButtons(
+    session,
+    target,
+    choices.map((choice) => ({ place, choice })),
+  );
+  await deliver(
+    target,
+    { ...questionOf(situation, at, review, estimatorFromJournals(session)), buttons },
+    runtime,
+    signal,
+  );
+}

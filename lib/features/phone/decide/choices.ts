@@ -1,0 +1,124 @@
+/** Decides which buttons a failed node gets. Each stands for an existing command, under that command's rules. Pure. */
+import { decideBatch, guestsDownOn } from '../../../decide/batch-request.ts';
+import { allCopies } from '../../../decide/copies/find-copies.ts';
+import { copyKey } from '../../../decide/copies/names.ts';
+import { nodesThatMissedFailover } from '../../../decide/copies/outdated-view.ts';
+import { trackedGuests } from '../../../decide/copies/removed-guests.ts';
+import { assess } from '../../../decide/decide.ts';
+import { wouldAcceptConfirmation } from '../../../decide/node-down.ts';
+import { whyNotFence } from '../../../decide/nodes/may-fence.ts';
+import { withConfirmation } from '../../../decide/nodes/simulate-confirmation.ts';
+import { inventoryGate, nodeInMaintenance } from '../../../decide/suspensions.ts';
+import { fencesOf } from '../../../model/cluster/node-key.ts';
+import { isNodeOnline } from '../../../model/cluster/node-online.ts';
+import type { Observation } from '../../../model/cluster/observation.ts';
+import { archiveOf } from '../../../model/cluster/volid.ts';
+import type { PendingCopy } from '../../../model/copies/pending-copy.ts';
+import type { Decision, FailoverRequest } from '../../../model/decision.ts';
+import { canPowerOn } from '../../../model/inventory/fence.ts';
+import type { Target } from '../../../model/inventory/inventory.ts';
+import type { Situation } from '../../../model/situation.ts';
+import type { ApprovedMove, Choice, FailoverBasis } from '../model/questions.ts';
+
+export interface NodeSituation extends Situation {
+  readonly busy: ReadonlyMap<string, string>;
+  readonly pendingCopies: readonly PendingCopy[];
+  /** A failover or a rehearsal is in progress, from any node. */
+  readonly isFailoverRunning: boolean;
+}
+
+export interface Review {
+  /** For each guest that is down: the best decision that any button leads to. */
+  readonly decisions: readonly Decision[];
+  /** At most three, which is all that ntfy shows. */
+  readonly choices: readonly Choice[];
+}
+
+export function reviewNode(situation: NodeSituation, at: Target): Review {
+  const { inventory, observation, state } = situation;
+  const view = observation.clusters[at.cluster];
+  if (view === undefined || isNodeOnline(view, at.node) || nodeInMaintenance(situation, at) !== null)
+    return { decisions: [], choices: [] };
+  const names = guestsDownOn(assess(inventory, observation, state), observation, at, state)
+    .map(({ name }) => name)
+    .filter((name) => inventoryGate(inventory, name) === null);
+  const plain = decideMoves(situation, at, names, false);
+  const isNeeded = plain.some(({ gates }) =>
+    gates.some(({ confirms }) => confirms === `${at.cluster}/${at.node}`),
+  );
+  const confirmed = isNeeded ? decideMoves(situation, at, names, true) : plain;
+  const [now, afterConfirmation] = [movesOf(plain), movesOf(confirmed)];
+  const choices: Choice[] = [];
+  if (names.length > 0 && mayPowerCycle(situation, at)) choices.push({ kind: 'power-cycle' });
+  if (afterConfirmation.length > now.length)
+    choices.push({ kind: 'failover', basis: 'unplugged', moves: afterConfirmation });
+  if (now.length > 0) choices.push({ kind: 'failover', basis: basisOf(plain), moves: now });
+  return { decisions: confirmed, choices };
+}
+
+/** What `failover` decides for these guests; with `isUnplugged`, after a confirmation, if one would be accepted. */
+export function decideMoves(
+  situation: NodeSituation,
+  at: Target,
+  names: readonly string[],
+  isUnplugged: boolean,
+): Decision[] {
+  const confirmed: Observation | null =
+    isUnplugged && wouldAcceptConfirmation(situation, at) ? withConfirmation(situation, at) : null;
+  const requests = names.map((container): [string, FailoverRequest] => [
+    container,
+    { container, mode: 'by-hand' },
+  ]);
+  return decideBatch({ ...situation, observation: confirmed ?? situation.observation }, new Map(requests));
+}
+
+export function movesOf(decisions: readonly Decision[]): ApprovedMove[] {
+  return decisions.flatMap(({ container, action }) =>
+    action === null || action.sourceAlive
+      ? []
+      : [{ guest: container, from: copyKey(action.from, ''), backup: archiveOf(action.volid ?? '') }],
+  );
+}
+
+export function basisOf(decisions: readonly Decision[]): FailoverBasis {
+  const moving = decisions.filter(({ action }) => action !== null);
+  if (moving.some(({ action }) => (action?.fence.length ?? 0) > 0)) return 'fence';
+  const isRisky = moving.some(({ gates }) =>
+    gates.some(({ gate, level }) => gate === 'proof' && level === 1),
+  );
+  return isRisky ? 'unreachable' : 'proven';
+}
+
+/**
+ * Whether the node may be powered off and on again. It starts its guests when it boots, so none of them may have been
+ * replaced, or be about to. One try per outage is enough.
+ */
+export function mayPowerCycle(situation: NodeSituation, at: Target): boolean {
+  const { inventory, observation, state, isFailoverRunning } = situation;
+  const place = `${at.cluster}/${at.node}`;
+  const view = observation.clusters[at.cluster];
+  return (
+    view !== undefined &&
+    !isFailoverRunning &&
+    canPowerOn(fencesOf(inventory, at)) &&
+    whyNotFence(situation, view, at.node) === null &&
+    view.fences.some(({ node, power }) => node === at.node && power === 'on') &&
+    (state.powerCycles?.[place]?.at ?? -Infinity) < (state.lastSeenOnline[place] ?? 0) &&
+    !hasSupersededCopy(situation, at)
+  );
+}
+
+function hasSupersededCopy({ inventory, observation, state }: Situation, { cluster, node }: Target): boolean {
+  const guests = [...assess(inventory, observation, state), ...trackedGuests(inventory, observation, state)];
+  const others = guests.flatMap(({ copies }) =>
+    [...allCopies(copies), ...copies.kept].filter((copy) => copy !== copies.current),
+  );
+  return (
+    others.some((copy) => copy.cluster === cluster && copy.node === node) ||
+    // The lists omit a copy whose config was moved away, but the node's own database still has it.
+    Object.values(state.containers).some(
+      (record) =>
+        record.current?.cluster === cluster && nodesThatMissedFailover(record, state).includes(node),
+    )
+  );
+}

@@ -1,0 +1,72 @@
+/** Decides for how long a code is valid, which reply counts, and when replies are polled. Pure. */
+import { createHash } from 'node:crypto';
+import { parseNodeKey } from '../../../model/cluster/node-key.ts';
+import { MAX_CLOCK_SKEW_MS } from '../../../model/state/clock-skew.ts';
+import type { State } from '../../../model/state/state.ts';
+import type { Code, Offer, PhoneRequest, Questions, ReplyTopic } from '../model/questions.ts';
+
+/** A deciding button rests on the evidence in its message. */
+export const DECISION_VALID_MS = 10 * 60_000;
+/** Review changes nothing, and its alert may be read in the morning. */
+const REVIEW_VALID_MS = 24 * 3_600_000;
+/** Polls and alerts share ntfy's rate limit. */
+const POLL_INTERVAL_MS = 20_000;
+const MAX_POLL_INTERVAL_MS = 5 * 60_000;
+
+export function hashOf(code: string): string {
+  return createHash('sha256').update(code).digest('hex');
+}
+
+/** Identifies an outage. It changes whenever the node has responded, or ProxWarden has powered it on. */
+export function outageOf({ lastSeenOnline, poweredOnAt, powerCycles }: State, place: string): string {
+  return [lastSeenOnline[place], poweredOnAt?.[place], powerCycles?.[place]?.at].join('/');
+}
+
+/** By this host's clock. If that was set back, the age is unknown. */
+export function isExpired({ choice, offeredAt }: Offer, now: number): boolean {
+  const validMs = choice.kind === 'review' ? REVIEW_VALID_MS : DECISION_VALID_MS;
+  return now - offeredAt >= validMs || offeredAt - now > MAX_CLOCK_SKEW_MS;
+}
+
+/** What has changed since the offer, as far as the state and the inventory show it; null: nothing. */
+export function whyOutdated(offer: Offer, state: State, inventory: string): string | null {
+  const { node } = parseNodeKey(offer.place);
+  if (outageOf(state, offer.place) !== offer.outage) return `${node} has responded or was powered on`;
+  if (state.paused !== null) return `${state.paused.by} has paused ProxWarden`;
+  if (Object.hasOwn(state.maintenance, offer.place)) return `${node} is in maintenance`;
+  return offer.choice.kind !== 'review' && offer.inventory !== inventory ? 'the inventory has changed' : null;
+}
+
+/**
+ * Turns the replies that are valid codes of this target into requests, and returns those. All other text is ignored. A
+ * decision uses up all codes of its node, and a review all but the other Review buttons.
+ */
+export function consumeReplies(
+  questions: Questions,
+  {
+    target,
+    replies,
+    now,
+  }: { readonly target: string; readonly replies: readonly string[]; readonly now: number },
+): PhoneRequest[] {
+  const accepted: PhoneRequest[] = [];
+  for (const hash of replies.map(hashOf)) {
+    const code = questions.codes.find((open) => open.hash === hash && open.target === target);
+    if (code === undefined || isExpired(code, now)) continue;
+    const { hash: _, ...offer } = code;
+    const isKept = (other: Code): boolean =>
+      other !== code &&
+      (other.place !== code.place || (code.choice.kind === 'review' && other.choice.kind === 'review'));
+    questions.codes = questions.codes.filter(isKept);
+    if (questions.requests.some(({ place }) => place === code.place)) continue;
+    const request = { ...offer, acceptedAt: now, lease: null, starts: 0, startedAt: 0, mayBeOff: false };
+    questions.requests.push(request);
+    accepted.push(request);
+  }
+  return accepted;
+}
+
+/** The interval doubles with each poll that the server has rate-limited. */
+export function isPollDue({ polledAt, limited }: ReplyTopic, now: number): boolean {
+  return Math.abs(now - polledAt) >= Math.min(POLL_INTERVAL_MS * 2 ** limited, MAX_POLL_INTERVAL_MS);
+}

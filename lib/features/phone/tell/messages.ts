@@ -1,0 +1,141 @@
+/** The labels of the buttons, the question that they answer, and the announcements. Pure. */
+import { blockingGate, plainEvidence } from '../../../decide/gate.ts';
+import { mayHaveWrittenUntil } from '../../../decide/nodes/unreachable-since.ts';
+import type { DurationEstimator } from '../../../decide/times/estimates.ts';
+import { parseNodeKey } from '../../../model/cluster/node-key.ts';
+import type { ClusterView } from '../../../model/cluster/observation.ts';
+import type { Decision } from '../../../model/decision.ts';
+import type { Target } from '../../../model/inventory/inventory.ts';
+import type { Situation } from '../../../model/situation.ts';
+import type { Message } from '../../../tell/notify/message.ts';
+import type { Notice } from '../../../tell/notify/notices.ts';
+import { redact } from '../../../util/redact.ts';
+import { counted, listed, plainText } from '../../../util/text.ts';
+import { formatMoment, formatSpan } from '../../../util/units.ts';
+import type { Review } from '../decide/choices.ts';
+import { DECISION_VALID_MS } from '../decide/codes.ts';
+import type { Choice, Offer } from '../model/questions.ts';
+
+/** ntfy takes 4,096 bytes, and the warnings must not be cut off. */
+const MAX_GUEST_LINES = 12;
+
+/** From afar a failed node and a hung network card look alike, so no label asks whether the node is off. */
+export function labelOf(choice: Choice, node: string): string {
+  if (choice.kind === 'review') return 'Review failover';
+  if (choice.kind === 'power-cycle') return `Power-cycle ${node}`;
+  const guests = listed(
+    choice.moves.map(({ guest }) => guest),
+    3,
+  );
+  return {
+    fence: `Power off ${node} and fail over`,
+    proven: `Fail over ${guests}`,
+    unplugged: `${node}'s power cord is pulled`,
+    unreachable: `Fail over ${guests}, risking two copies`,
+  }[choice.basis];
+}
+
+/** The answer to Review: the evidence, the cost of a failover, and what each button means. */
+export function questionOf(
+  situation: Situation,
+  at: Target,
+  review: Review,
+  estimator: DurationEstimator,
+): Message {
+  const { decisions, choices } = review;
+  const { now } = situation;
+  const guests = decisions.map((decision) => guestLine(situation, decision, estimator));
+  const more = guests.length - MAX_GUEST_LINES;
+  const lines = [
+    evidenceText(situation, at, decisions),
+    ...adviceOf(choices, at.node),
+    ...guests.slice(0, MAX_GUEST_LINES),
+    ...(more > 0 ? [`And ${counted(more, 'other guest')}.`] : []),
+    ...(choices.length === 0
+      ? []
+      : [`The old disks are kept. Valid until ${formatMoment(now + DECISION_VALID_MS, now)}.`]),
+  ];
+  return {
+    title: choices.length === 0 ? `No failover from ${at.node} is possible` : `Fail over from ${at.node}?`,
+    text: redact(lines.join('\n')),
+    topic: 'needs-person',
+    urgency: 'urgent',
+    containers: decisions.map(({ container }) => container),
+    at: now,
+  };
+}
+
+function evidenceText(
+  { inventory, observation, state, now }: Situation,
+  at: Target,
+  guests: readonly Decision[],
+): string {
+  const { node } = at;
+  const view: ClusterView | undefined = observation.clusters[at.cluster];
+  const witnesses = view?.nodes.flatMap(({ name, online }) => (online && name !== node ? [name] : [])) ?? [];
+  const silent = guests.filter(
+    ({ container }) => observation.probes[container]?.some((p) => p.answered) !== true,
+  );
+  const { canaries } = observation;
+  const device = view?.fences.find(
+    (read) => read.node === node && read.driver !== 'manual' && read.power !== 'unknown',
+  );
+  return [
+    `${node} has not responded since ${formatMoment(mayHaveWrittenUntil(state, inventory, at, now), now)}.`,
+    ...(witnesses.length === 0
+      ? []
+      : [`${listed(witnesses)} ${witnesses.length === 1 ? 'reports' : 'report'} it offline.`]),
+    `Its API and ${counted(silent.length, 'guest')} do not respond.`,
+    ...(canaries.length === 0
+      ? []
+      : [`${canaries.filter(({ ok }) => ok).length} of ${canaries.length} canaries do.`]),
+    ...(device === undefined ? [] : [`Its fence device reports power ${device.power}.`]),
+  ].join(' ');
+}
+
+function adviceOf(choices: readonly Choice[], node: string): string[] {
+  const bases = choices.flatMap((choice) => (choice.kind === 'failover' ? [choice.basis] : []));
+  if (choices.length === 0 || bases.includes('proven')) return [];
+  const restart = choices.some(({ kind }) => kind === 'power-cycle') ? 'A power cycle' : 'Restarting it';
+  return [
+    `IT MAY STILL BE RUNNING. ${restart} may avoid the data loss below.`,
+    ...(bases.includes('unplugged')
+      ? [`After unplugging ${node}, leave it unplugged until the failover ends.`]
+      : []),
+    ...(bases.join() === 'unplugged' ? ['If you cannot reach it, wait, or ask somebody to unplug it.'] : []),
+  ];
+}
+
+function guestLine(
+  { inventory, state, now }: Situation,
+  decision: Decision,
+  estimator: DurationEstimator,
+): string {
+  const { container, action, gates, why } = decision;
+  if (action === null) {
+    const gate = blockingGate(gates);
+    return `${container} is blocked: ${plainText(gate === undefined ? why : plainEvidence(gate), 200)}.`;
+  }
+  const lostMs = mayHaveWrittenUntil(state, inventory, action.from, now) - (action.backupAt ?? now);
+  const estimate = estimator.wayBack(action, null);
+  const takes = estimate === null ? '' : ` in about ${formatSpan(estimate.restoreMs + estimate.answerMs)},`;
+  return `${container} moves to ${action.target.node}${takes} and loses ${formatSpan(lostMs)} of data.`;
+}
+
+/** A message for all targets. With `asksAgain`, it has a new Review button wherever buttons are enabled. */
+export function announcement(
+  { place, offeredAt }: Pick<Offer, 'place' | 'offeredAt'>,
+  content: Pick<Notice, 'title' | 'text' | 'next' | 'at'> & { readonly asksAgain: boolean },
+): Notice {
+  const { asksAgain, title, ...rest } = content;
+  return {
+    ...rest,
+    key: `phone ${place} ${offeredAt} ${title}`,
+    title: `${parseNodeKey(place).node}: ${title}`,
+    topic: 'needs-person',
+    urgency: 'warning',
+    container: null,
+    toAll: true,
+    ...(asksAgain ? { action: { kind: 'failover', place } } : {}),
+  };
+}

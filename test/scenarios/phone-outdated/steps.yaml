@@ -1,0 +1,46 @@
+- cron
+- kill pve1
+- cron 3
+- press /Review/
+- cron
+- join
+- run pause --for 1h
+- press /cord/
+- cron
+- join
+- expect mail /question closed.*paused/
+- run unpause
+- cron 3
+- expect buttons Review failover
+- press /Review/
+- cron
+- join
+- revive pve1
+- wait 1m
+- run check
+- kill pve1
+- press /cord/
+- cron
+- join
+- expect mail /question closed.*pve1 has responded/
+- cron 2
+- press /Review/
+- cron
+- join
+- verify BACKUP(101,1) failed
+- press /cord/
+- cron
+- join
+- expect mail /request not completed.*another backup/
+- press /Review/
+- cron
+- join
+- press /cord/
+- cron
+- at 10.0.0.11:0 ok
+- join
+- expect mail /request not completed.*responds to ping/
+- at 10.0.0.11:0 lab
+- run failover web
+- expect said /--confirm-off/
+- expect no calls

@@ -1,0 +1,26 @@
+- cron
+- kill pve1
+- cron 3
+- press /Review/
+- cron
+- join
+- expect buttons Power-cycle pve1 | Power off pve1 and fail over
+- press /Power off/
+- cron
+- runner dies
+- cron
+- join
+- expect running web on pve2
+- expect plug pve1 off
+- run fence on pve1 --yes pve1
+- wait 1m
+- cron
+- migrate 102 to pve1
+- run backup db
+- cron 2
+- kill pve1
+- cron 3
+- press /Review/
+- cron
+- join
+- expect buttons Power off pve1 and fail over

@@ -1,0 +1,20 @@
+- cron
+- kill pve1
+- cron 3
+- press /Review/
+- cron
+- join
+- press /Power-cycle/
+- cron
+- 'in 17s: kill pve1'
+- join
+- cron 2
+- expect buttons none
+- expect decision of web is blocked auto boot
+- wait 11m
+- cron 4
+- expect buttons Review failover
+- press /Review/
+- cron
+- join
+- expect buttons Power off pve1 and fail over

@@ -1,0 +1,21 @@
+- cron
+- kill pve1
+- cron 3
+- press /Review/
+- cron
+- join
+- press /Power-cycle/
+- cron
+- 'in 9s: runner dies'
+- join
+- expect plug pve1 off
+- run restore web --to pve2 --start
+- expect said /proof. unreachable.*requires stronger proof/
+- press /Power off/
+- cron
+- join
+- expect plug pve1 on
+- expect mail /powered off and on again/
+- cron 2
+- expect running web on pve1
+- expect no calls

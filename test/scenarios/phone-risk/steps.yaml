@@ -1,0 +1,16 @@
+- cron
+- kill pve1
+- cron 3
+- press /Review/
+- cron
+- join
+- expect buttons pve1's power cord is pulled | Fail over web, risking two copies
+- press /risking/
+- press /cord/
+- cron
+- join
+- expect running web on pve2
+- expect nothing runs of db
+- cron
+- expect buttons Review failover
+- expect nothing runs of db

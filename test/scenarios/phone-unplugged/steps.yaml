@@ -1,0 +1,40 @@
+- cron
+- kill pve1
+- cron 3
+- expect 0 polls of ntfy
+- expect buttons Review failover
+- expect mail /`proxwarden failover --node pve1`\nRun proxwarden on runner\./
+- press /Review/
+- cron
+- join
+- expect buttons pve1's power cord is pulled
+- expect phone /pve2 and pve3 report it offline.*MAY STILL BE RUNNING.*wait, or ask somebody.*web moves to pve2 and loses 4 h/
+- forge replies to /cord/
+- press /Review/
+- cron --for 55s --every 5s
+- expect 4 polls of ntfy
+- ntfy answers 429
+- cron 2 --for 55s --every 10s
+- expect 2 polls of ntfy
+- ntfy answers 200
+- wait 8m
+- press /cord/
+- cron
+- join
+- expect no calls
+- expect mail /question closed.*expired/
+- expect buttons Review failover
+- press /Review/
+- cron
+- join
+- press /cord/
+- press /cord/
+- cron
+- expect mail /request accepted/
+- join
+- expect running web on pve2
+- press /cord/
+- cron 2
+- join
+- expect 1 calls of /POST .*lxc vmid/
+- expect 2 polls of ntfy
