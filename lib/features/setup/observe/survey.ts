@@ -5,7 +5,7 @@ import { guestIssues, UNKNOWN_PRIVILEGES } from '../../../decide/target/guest-is
 import { isIP } from 'node:net';
 import pLimit from 'p-limit';
 import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
-import { parseLineage, PROXWARDEN_TAG } from '../../../model/copies/lineage.ts';
+import { isRetired, parseLineage, PROXWARDEN_TAG } from '../../../model/copies/lineage.ts';
 import { parseHost } from '../../../inventory/addresses.ts';
 import { RUNS_CHECK, usableAddresses, exclusionReason } from '../inventory/draft/build.ts';
 import { withMovedGuests } from '../inventory/draft/copies.ts';
@@ -141,8 +141,9 @@ async function readGuest(guest: GuestView, ha: boolean, deps: SurveyDeps): Promi
       hostname: facts.hostname === '' ? base.hostname : plainText(facts.hostname),
       // If the token may not set the tag, only the notes identify this guest as a ProxWarden copy.
       tags: lineage === null ? tags : [...new Set([...tags, PROXWARDEN_TAG])],
-      // A lineage line with another vmid or node means that someone else restored a backup of a ProxWarden copy.
-      lineage: lineage?.vmid === vmid && lineage.node === node ? lineage : null,
+      // A lineage line with another vmid means that someone else restored a backup of a ProxWarden copy.
+      lineage: lineage?.vmid === vmid ? lineage : null,
+      isRetired: isRetired(facts),
       template: template || facts.template,
       lock: base.lock ?? (facts.lock === null ? null : plainText(facts.lock)),
       problem: null,

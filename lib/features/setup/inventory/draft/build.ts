@@ -11,6 +11,8 @@ import type { Draft, DraftGuest, ProposedCheck, SurveyedCluster, SurveyedGuest }
 export function exclusionReason(guest: Omit<SurveyedGuest, 'checks' | 'addresses'>): string | null {
   if (guest.template) return 'it is a template';
   if (roleOf(guest) !== 'other') return 'it is a copy created by ProxWarden';
+  if (guest.vmidOf !== undefined)
+    return `its vmid is the original vmid of ${plainText(guest.vmidOf)}; to protect it, restore it under another vmid`;
   if (guest.managedByHa)
     return 'it is managed by Proxmox VE HA; to protect it with ProxWarden, remove it from HA first';
   if (guest.problem !== null)

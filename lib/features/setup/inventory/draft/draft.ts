@@ -98,6 +98,10 @@ export interface SurveyedGuest {
   readonly tags: readonly string[];
   /** The lineage line, if the guest's notes mark it as a ProxWarden copy; null or undefined: it is not a copy. */
   readonly lineage?: Lineage | null | undefined;
+  /** A copy has superseded the guest. */
+  readonly isRetired?: boolean | undefined;
+  /** The name of a moved guest whose entry has this guest's vmid. */
+  readonly vmidOf?: string | undefined;
   readonly template: boolean;
   readonly lock: string | null;
   readonly managedByHa: boolean;
