@@ -146,6 +146,12 @@ export const COMMANDS: Commands = {
     describe: "clear a guest's error state",
     load: async () => (await import('./ack.ts')).ack,
   },
+  adopt: {
+    group: 'brakes',
+    usage: 'adopt <name> <vmid>',
+    describe: 'declare which vmid is the current copy of a guest',
+    load: async () => (await import('./adopt.ts')).adopt,
+  },
   forget: {
     group: 'brakes',
     usage: 'forget <name>',

@@ -141,10 +141,11 @@ export function safetyGates(input: GuestCase): Gate[] {
       ? pass('lineage', 'the inventory and the notes of the copies agree')
       : fail(
           'lineage',
-          copies.problems.join('; '),
-          copies.unread.length === copies.problems.length
-            ? 'bring that node back online, or add `shell:` to the inventory so that the config can be read on another node'
-            : 'correct the inventory, or the notes of that copy',
+          copies.unsettled?.text ?? copies.problems.join('; '),
+          copies.unsettled?.next ??
+            (copies.unread.length === copies.problems.length
+              ? 'bring that node back online, or add `shell:` to the inventory so that the config can be read on another node'
+              : 'correct the inventory, or the notes of that copy'),
         ),
   ];
   const left = abandonedCopies(input);

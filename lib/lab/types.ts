@@ -93,6 +93,8 @@ export interface RunningCopy {
   readonly vmid: number;
   readonly node: string;
   readonly hostname: string;
+  /** All of its links are down, so nothing responds at its addresses. */
+  readonly linkDown?: true;
   /** The identity of the guest, which the original shares with every copy restored from it. */
   readonly mac: string;
   readonly services: readonly (ServiceSpec & { readonly up: boolean })[];

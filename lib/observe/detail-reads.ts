@@ -9,7 +9,7 @@ import type { ClusterView, GuestView, Observation } from '../model/cluster/obser
 import type { ProtectedGuest, Target } from '../model/inventory/inventory.ts';
 import { standbyVmids } from '../model/copies/standby.ts';
 import { emptyGuestState } from '../model/state/state.ts';
-import { clustersOf, entriesOnCopyVmids, viewsOf } from '../decide/copies/clusters-and-vmids.ts';
+import { clustersOf, entriesOnCopyVmids, isSameVmid, viewsOf } from '../decide/copies/clusters-and-vmids.ts';
 import { homeOf } from '../decide/copies/home.ts';
 import { isStoppedCacheValid, isRunningCacheValid } from '../decide/copies/read-cache.ts';
 import { readDueBackups } from './due-backups.ts';
@@ -85,10 +85,12 @@ export function planDetailReads(input: ObserveInput, observation: Observation): 
     const unknown =
       identity === null ||
       identity.vmid !== current?.vmid ||
+      copies.unsettled !== undefined ||
       // The guest's onboot must be known as it was right before its node failed.
       guest.failover.autostart === 'proxwarden' ||
       record.onbootBefore !== undefined;
-    if (!unknown && current !== null && now - identity.readAt > IDENTITY_STALE_MS)
+    // No list shows that a copy's notes were edited.
+    if (!unknown && current !== null && (current.epoch > 0 || now - identity.readAt > IDENTITY_STALE_MS))
       addTo(stale, current.cluster, { ...current, readAt: identity.readAt });
     const useCached = input.useCachedCopies === true && !trouble && record.onbootBefore === undefined;
     const isKnown = (cluster: string, ref: GuestView): boolean => {
@@ -108,6 +110,10 @@ export function planDetailReads(input: ObserveInput, observation: Observation): 
         like: guestsInVmidFamily,
       }))
         if (!isKnown(view.cluster, ref)) addTo(details, view.cluster, ref);
+    // Another guest on the original's vmid may be replaced by a restore at any time.
+    const homeView = observation.clusters[guest.cluster];
+    if (homeView !== undefined && !all.some((copy) => isSameVmid(copy, guest)))
+      for (const ref of guestsAt(homeView, guest.vmid)) addTo(details, guest.cluster, ref);
     for (const copy of all) {
       const copyView = observation.clusters[copy.cluster];
       const ref = copyView && guestsAt(copyView, copy.vmid).find((g) => g.node === copy.node);
@@ -115,6 +121,7 @@ export function planDetailReads(input: ObserveInput, observation: Observation): 
         trouble ||
         unknown ||
         mayBeBackupLock(ref?.lock) ||
+        (copy === current && ref?.status === 'stopped') ||
         (copy !== current && (ref === undefined || !isKnown(copy.cluster, ref)))
       )
         addTo(details, copy.cluster, copy);

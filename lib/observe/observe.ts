@@ -27,6 +27,7 @@ import { planDetailReads, readDetails, unresponsiveNodesOf } from './detail-read
 import type { ObserveInput } from './input.ts';
 import { confirmOutdated, suspectOutdated } from './outdated.ts';
 import { withCopy } from './guest-probes.ts';
+import { addOperatorChanges } from './operator-changes.ts';
 import { withPairView } from './pair.ts';
 import { addExclusions } from './exclusions.ts';
 import { prefetchDetails } from './prefetch.ts';
@@ -122,6 +123,7 @@ async function observeWith(input: ResolvedInput): Promise<Observation> {
     if (Object.values(observation.clusters).some(isSpoiled))
       await refreshStaleViews(input, observation, deps, tookMs);
   await confirmOutdated(input, observation, deps);
+  await addOperatorChanges(input, observation, deps);
   await addOtherNode(input, observation, deps);
   addExclusions(observation, state);
   for (const view of Object.values(observation.clusters)) {

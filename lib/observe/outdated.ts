@@ -7,6 +7,7 @@ import { diskContent, isTask } from '../model/cluster/guest-kind.ts';
 import { guestsAt } from '../model/cluster/guest-lookup.ts';
 import type { ClusterView, Observation } from '../model/cluster/observation.ts';
 import type { OutdatedEntry } from '../model/cluster/outdated-view.ts';
+import type { TaskListEntry } from '../pve/api.ts';
 import { isSuccessStatus } from '../pve/replies/guest.ts';
 import type { ObserveInput } from './input.ts';
 import { areDisksHidden } from './old-disks.ts';
@@ -88,10 +89,13 @@ async function disksOf(
   return lists.flat().map(({ volid }) => volid);
 }
 
-/** Whether a task has destroyed the guest at the copy's vmid since the copy took over. */
+/** Whether the guest at the copy's vmid was destroyed, or overwritten by an operator's restore, since the copy took over. */
 async function wasDestroyed({ node, vmid, since }: Copy, { api, signal }: ViewDeps): Promise<boolean> {
   const tasks = await api.tasks(node, { vmid, since }, { signal, timeoutMs: NODE_DEADLINE_MS });
-  return tasks.some((task) => isTask(task, 'destroy') && isSuccessStatus(task.exitstatus));
+  const isReplaced = (task: TaskListEntry): boolean => !task.ours && isTask(task, 'restore');
+  return tasks.some(
+    (task) => (isReplaced(task) || isTask(task, 'destroy')) && isSuccessStatus(task.exitstatus),
+  );
 }
 
 /** Reads once per outage whether a QDevice votes. `fence on` needs that later, when no node can be queried. */

@@ -66,9 +66,9 @@ const rejections: readonly (readonly [string, RegExp, BackupView, Partial<Backup
     { named: { volid: 'x', acceptAgeMs: 0 } },
   ],
   [
-    'a copy’s backup without its lineage line',
-    /lacks the lineage line of generation 1/,
-    backupOf({ vmid: 1_000_101 }),
+    'a copy’s backup without a lineage line, from before it was current',
+    /older than the current copy \(generation 1\)/,
+    backupOf({ vmid: 1_000_101, minutes: 121 }),
     { current: copy },
   ],
   [
@@ -79,8 +79,8 @@ const rejections: readonly (readonly [string, RegExp, BackupView, Partial<Backup
   ],
   [
     'of an earlier epoch',
-    /belongs to dns, generation 1/,
-    backupOf({ vmid: 2_000_101, archived: archivedOf({ lineage: lineOf() }) }),
+    /belongs to an earlier copy/,
+    backupOf({ vmid: 2_000_101, archived: archivedOf({ lineage: lineOf({ vmid: 2_000_101 }) }) }),
     { current: at('pve3/2000101@2') },
   ],
   [
@@ -131,7 +131,7 @@ test('a named backup is still rejected for a wrong identity, a failed verificati
   for (const wrong of [
     backupOf({ archived: archivedOf({ macs: ['AA'] }) }),
     backupOf({ verification: 'failed' }),
-    backupOf({ archived: archivedOf({ lineage: lineOf() }) }),
+    backupOf({ archived: archivedOf({ lineage: lineOf({ container: 'web', vmid: 101 }) }) }),
   ])
     assert.equal(chooseBackup([wrong], rules(named(60, 24))).chosen, null);
   assert.equal(chooseBackup([backupOf({ minutes: 1800 })], rules(named(1800, 29))).chosen, null);
@@ -237,4 +237,32 @@ test('a backup of another guest never counts as that of an earlier copy', () => 
     rules({ current: { ...copy, source: foreign.volid } }),
   );
   assert.deepEqual([chosen, rejected], [null, []]);
+});
+
+test('a backup without a valid line counts if it was taken of the current copy while it was current', () => {
+  for (const lineage of [null, lineOf({ vmid: 4711 })]) {
+    const backup = backupOf({ vmid: 1_000_101, archived: archivedOf({ lineage }) });
+    assert.equal(chooseBackup([backup], rules({ current: copy })).chosen, backup);
+  }
+});
+
+test('a backup without a line does not count if it may be of the original', () => {
+  const retired = backupOf({
+    archived: archivedOf({ description: 'ProxWarden: superseded by CT 101 on pve2' }),
+  });
+  assert.equal(chooseBackup([retired], rules({ current: { ...copy, vmid: 101 } })).chosen, null);
+  const abroad = { ...copy, vmid: 101, cluster: 'attic' };
+  assert.equal(chooseBackup([backupOf({ cluster: 'attic' })], rules({ current: abroad })).chosen, null);
+});
+
+test('an operator may name any backup of the guest', () => {
+  for (const backup of [
+    backupOf({ archived: archivedOf({ lineage: lineOf() }) }),
+    backupOf({ vmid: 4711 }),
+    backupOf({ vmid: 5_000_101, archived: archivedOf({ lineage: lineOf({ vmid: 5_000_101, epoch: 5 }) }) }),
+  ]) {
+    const request = { named: { volid: backup.volid, acceptAgeMs: 0 } };
+    assert.equal(chooseBackup([backup], rules()).chosen, null);
+    assert.equal(chooseBackup([backup], rules(request)).chosen, backup);
+  }
 });

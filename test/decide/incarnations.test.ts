@@ -55,7 +55,7 @@ test('a virtual machine is protected as a container is', () => {
   assert.equal(current?.type, 'qemu');
 });
 
-test('follows a change of guest type only while the previous node responds', () => {
+test('a guest of the other kind on the original’s vmid is left alone until it is adopted', () => {
   const w = world().but((x) => {
     x.view.guests = [guestOf('pve2', 101, { type: 'qemu' })];
     x.state.containers['dns'] = {
@@ -63,14 +63,9 @@ test('follows a change of guest type only while the previous node responds', () 
       current: copyOf(),
     };
   });
-  assert.deepEqual(of(w), { ...ONLY_ORIGINAL, current: 'pve2/101@0' });
-  const dead = w.but((x) => x.view.nodes.splice(0, 1));
-  const { current, problems } = of(dead);
-  assert.equal(current, null);
-  assert.match(
-    problems.join(),
-    /^dns was CT 101 on pve1, which does not respond, and its vmid now belongs to VM 101 on pve2/,
-  );
+  const problem = /^dns was CT 101, but that vmid now belongs to VM 101 on pve2.*`proxwarden adopt dns 101`$/;
+  assert.match(of(w).problems.join(), problem);
+  assert.match(of(w.but((x) => x.view.nodes.splice(0, 1))).problems.join(), problem);
 });
 
 test('a VM that has reused the vmid of a container’s deleted original is unrelated', () => {

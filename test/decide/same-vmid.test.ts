@@ -72,12 +72,8 @@ test('without the state, a guest on a failed node may be the original or a copy'
   assert.match(seen(w).problems, /has no record of it on that node/);
 });
 
-test('reports a copy whose lineage line was removed manually', () => {
-  const w = copied().but((x) => void (x.view.lineages = []));
-  assert.match(
-    seen(w).problems,
-    /CT 101 on pve2 is known as a copy of dns, but its notes have no valid lineage line/,
-  );
+test('the state identifies a copy whose lineage line was removed manually', () => {
+  assert.deepEqual(seen(copied().but((x) => void (x.view.lineages = []))), seen(copied()));
 });
 
 test('without the state, a backup identifies the copy on a failed node', () => {

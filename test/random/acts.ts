@@ -7,7 +7,7 @@ import * as fc from 'fast-check';
 import { NAMES, NODES, type RandomWorld } from './worlds.ts';
 
 /** Requests during which something may happen, or whose answer may be wrong. */
-const CALLS = [
+export const CALLS = [
   'POST .nodes.pve\\d.(lxc|qemu) vmid',
   'POST .*status.start',
   'POST .*status.(stop|shutdown)',

@@ -6,6 +6,7 @@ import { assertRecovers } from '../scenarios/harness/recovery.ts';
 import { Stage } from '../scenarios/harness/stage.ts';
 import { carryOut } from '../scenarios/harness/steps.ts';
 import { isCommand } from './acts.ts';
+import { attachments, goHome, settle } from './aftermath.ts';
 import { Truth } from './truth.ts';
 import type { RandomWorld } from './worlds.ts';
 
@@ -21,13 +22,25 @@ export interface Told {
   held: number;
   /** Answers that were changed on the way. */
   garbled: number;
+  /** Guests that the final failback has returned to their vmids. */
+  home: number;
 }
 
 /** Plays a story. Rejects with the first violated invariant and the end of the log. */
 export async function playRandom(world: RandomWorld, steps: readonly string[]): Promise<Told> {
   const stage = new Stage(world.world, { inventory: world.inventory });
   const truth = new Truth(stage, world);
-  const told: Told = { steps: 0, faults: 0, operations: 0, failovers: 0, standbys: 0, held: 0, garbled: 0 };
+  const told: Told = {
+    steps: 0,
+    faults: 0,
+    operations: 0,
+    failovers: 0,
+    standbys: 0,
+    held: 0,
+    garbled: 0,
+    home: 0,
+  };
+  const attached = attachments(world, stage);
   let now = '';
   const step = async (text: string): Promise<void> => {
     now = text;
@@ -46,9 +59,13 @@ export async function playRandom(world: RandomWorld, steps: readonly string[]): 
     await step('cron');
     for (const text of [...world.prepared, ...steps]) await step(text);
     for (const text of healing(world, stage)) await step(text);
+    // A healthy guest's config is read once an hour.
+    if (world.hasOwner === true) await step('wait 61m');
     await step('cron 8');
+    if (world.hasOwner === true) await settle(world, stage, step);
     told.held = await assertRecovers(stage, step, meantToRun(world, stage, steps));
     await step('cron 2');
+    if (world.hasOwner === true) told.home = await goHome(world, stage, step, attached);
     stage.rules.harm();
     stage.rules.files(stage.folder);
     theEnd(world, stage, truth);
@@ -91,7 +108,7 @@ function* healing({ nodes, containers, isPair = false }: RandomWorld, stage: Sta
 /** All guests except those that an operator has stopped in the story, and that ProxWarden therefore leaves stopped. */
 function meantToRun({ containers }: RandomWorld, stage: Stage, steps: readonly string[]): string[] {
   const isStopped = (name: string): boolean =>
-    steps.some((step) => step.endsWith(`stop of ${name} by hand`)) &&
+    steps.some((step) => new RegExp(`(stop of ${name} by hand|the owner .* of ${name})$`).test(step)) &&
     stage.state().containers[name]?.verdict?.kind === 'stopped-by-hand';
   return containers.map(({ name }) => name).filter((name) => !isStopped(name));
 }

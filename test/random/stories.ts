@@ -24,6 +24,7 @@ const Sums = z.object({
   standbys: z.number(),
   held: z.number(),
   garbled: z.number(),
+  home: z.number(),
 });
 export type Sums = z.infer<typeof Sums>;
 
@@ -36,8 +37,19 @@ const NONE: Sums = {
   standbys: 0,
   held: 0,
   garbled: 0,
+  home: 0,
 };
-const KEYS = ['runs', 'steps', 'faults', 'operations', 'failovers', 'standbys', 'held', 'garbled'] as const;
+const KEYS = [
+  'runs',
+  'steps',
+  'faults',
+  'operations',
+  'failovers',
+  'standbys',
+  'held',
+  'garbled',
+  'home',
+] as const;
 
 export interface Stories {
   /** `import.meta.url` of the test file. */
@@ -48,7 +60,7 @@ export interface Stories {
   readonly steps: fc.Arbitrary<string[]>;
   /** The stories of every run, which are always the same: `runs` for each of the seeds. */
   readonly fixed: { readonly seeds: readonly number[]; readonly runs: number };
-  /** The prefix of the variables. `RANDOM`: RANDOM_RUNS asks for that many new stories; RANDOM_SEED and RANDOM_PATH replay one. */
+  /** The prefix of the variables. `RANDOM`: RANDOM_RUNS asks for that many new stories, from the seed RANDOM_FIRST if it is set; RANDOM_SEED and RANDOM_PATH replay one. */
   readonly variable: string;
   /** The words after `npm test --` that run only this file. */
   readonly words: string;
@@ -69,7 +81,12 @@ async function playAll(stories: Stories, { seed, runs, path }: Task): Promise<Su
         for (const key of KEYS) sums[key] += told[key];
       },
     ),
-    { seed, numRuns: runs, ...(path === undefined ? {} : { path }) },
+    {
+      seed,
+      numRuns: runs,
+      endOnFailure: process.env['SHRINK'] === '0',
+      ...(path === undefined ? {} : { path }),
+    },
   );
   if (!result.failed || result.counterexample === null) return sums;
   const { world, steps } = result.counterexample[0];
@@ -92,7 +109,7 @@ function tasks({ variable, fixed }: Stories): Task[] {
   if (seed !== undefined) return [{ seed: Number(seed), runs: 1, path: process.env[`${variable}_PATH`] }];
   const runs = Number(process.env[`${variable}_RUNS`] ?? '0');
   if (runs === 0) return fixed.seeds.map((one) => ({ seed: one, runs: fixed.runs }));
-  const first = randomInt(2 ** 31 - 64);
+  const first = Number(process.env[`${variable}_FIRST`] ?? randomInt(2 ** 31 - 64));
   return Array.from({ length: Math.ceil(runs / 50) }, (_, n) => ({
     seed: first + n,
     runs: Math.min(runs, 50),

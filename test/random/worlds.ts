@@ -21,6 +21,8 @@ export interface RandomWorld {
   readonly prepared: readonly string[];
   /** The nodes are a pair, so a fenced one is powered on with `fence on`. */
   readonly isPair?: boolean;
+  /** The owner acts in Proxmox VE, and at the end settles every alert and moves every guest home. */
+  readonly hasOwner?: boolean;
 }
 
 export const NAMES = ['web', 'db', 'dns', 'mail'] as const;

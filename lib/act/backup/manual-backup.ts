@@ -16,7 +16,7 @@ import {
 import { quorateApi, runStep, type Step } from '../operation/steps.ts';
 import { createBackup, resolveBackupMode } from './vzdump.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
-import { refuseOutdated } from '../operation/current-copy.ts';
+import { refuseMismatch, refuseOutdated } from '../operation/current-copy.ts';
 import { findDestinations } from './destination.ts';
 import { backupStoragesText } from '../../model/inventory/backup-storages.ts';
 
@@ -33,6 +33,7 @@ async function locateCurrentCopy(context: ActContext, guest: ProtectedGuest): Pr
       `${guest.name}: no node with quorum responds in cluster ${cluster}: ${view?.problems.join('; ') ?? ''}`,
     );
   if (at === null) throw new FailedError(`${guest.name}: vmid ${guest.vmid} is not in cluster ${cluster}`);
+  refuseMismatch({ guest, observation, record }, at);
   if (!apiResponds(view, at.node))
     throw new FailedError(`cannot back up ${guest.name} because its node ${at.node} does not respond`);
   return at;

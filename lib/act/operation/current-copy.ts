@@ -1,12 +1,14 @@
 /** Finds a guest's current copy, and the backup to use, for a manual command. */
 import { copiesOf, type Copies } from '../../decide/copies/find-copies.ts';
+import { whyOtherGuest, type Subject } from '../../decide/copies/identity.ts';
+import { mismatchProblem } from '../../decide/copies/unsettled.ts';
 import { chooseBackup, summarizeRejections } from '../../decide/backups/choose.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { BlockedError, FailedError, InconclusiveError, withSubject } from '../../util/errors.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import type { Observation } from '../../model/cluster/observation.ts';
+import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import type { ActContext } from './context.ts';
 import { outdatedGate } from '../../decide/copies/outdated-view.ts';
 import { backupStoragesText } from '../../model/inventory/backup-storages.ts';
@@ -32,6 +34,24 @@ export function findCurrentCopy(
   if (current === null)
     throw new FailedError(...withSubject(name, `vmid ${vmid} is not in cluster ${cluster}`));
   return { ...seen, current };
+}
+
+/** Throws BlockedError if the guest on the current copy's vmid does not match the protected one. */
+export function refuseMismatch(subject: Subject, current: Copy): void {
+  const problem = mismatchProblem(subject, current);
+  if (problem !== null)
+    throw new BlockedError(...withSubject(subject.guest.name, problem.text, { hint: problem.next }));
+}
+
+export type GuestContext = ActContext & { readonly guest: ProtectedGuest };
+
+/**
+ * Throws BlockedError if a config that a step has just read is not that of the operation's guest. An operator may have
+ * replaced the guest since the poll, or before the operation was resumed.
+ */
+export function assertSameGuest({ guest, state }: GuestContext, detail: GuestDetail): void {
+  const why = whyOtherGuest({ guest, record: state.read().containers[guest.name] }, detail);
+  if (why !== null) throw new BlockedError(`${why}, so it is left alone`);
 }
 
 /** Throws BlockedError if the guest, or its whole cluster, is seen through an outdated config database. */

@@ -238,21 +238,31 @@ export function leftoverGuardFinding(
 ): ReconcileFinding | null {
   // While another copy is being restored, the host that restores it may rely on the guard.
   if (current === null || pending.length > 0 || problems.length > 0) return null;
-  const view = observation.clusters[current.cluster];
-  const guard = view === undefined ? null : findGuard(view, current);
-  if (!apiResponds(view, current.node)) return null;
-  if (guard === null) return leftoverOnbootFinding(guest, current, observation);
-  const key = copyName(current, guest.cluster);
+  return leftoverBlockFinding(guest, current, observation, 'the current copy');
+}
+
+/** The autostart block of a guest that must not have one. `role`: what that guest is. */
+export function leftoverBlockFinding(
+  guest: ProtectedGuest,
+  at: Copy,
+  observation: Observation,
+  role: string,
+): ReconcileFinding | null {
+  const view = observation.clusters[at.cluster];
+  const guard = view === undefined ? null : findGuard(view, at);
+  if (!apiResponds(view, at.node)) return null;
+  if (guard === null) return leftoverOnbootFinding(guest, at, observation, role);
+  const key = copyName(at, guest.cluster);
   return {
     container: guest.name,
-    text: `${key} is the current copy but has an autostart block (${guardText(guard)}) from an earlier operation; planned action: remove the block`,
+    text: `${key} is ${role} but has an autostart block (${guardText(guard)}) from an earlier operation; planned action: remove the block`,
     act: (context) =>
       runReconcileOperation(context, guest, `remove the autostart block of ${key}`, () => [
         {
           name: 'remove guard',
           run: async (c) => {
-            const api = await quorateApi(c, current.cluster);
-            return (await removeGuard(c, api, current))
+            const api = await quorateApi(c, at.cluster);
+            return (await removeGuard(c, api, at))
               ? 'removed'
               : { note: 'no autostart block', result: 'skipped' };
           },
@@ -261,27 +271,28 @@ export function leftoverGuardFinding(
   };
 }
 
-/** Like `leftoverGuardFinding`, for an onboot that was cleared through a root shell and never restored. */
+/** Like `leftoverBlockFinding`, for an onboot that was cleared through a root shell and never restored. */
 function leftoverOnbootFinding(
   guest: ProtectedGuest,
-  current: Copy,
+  at: Copy,
   observation: Observation,
+  role: string,
 ): ReconcileFinding | null {
-  const detail = detailOfCopy(observation, current);
+  const detail = detailOfCopy(observation, at);
   const note = detail === undefined ? null : parseOnbootNote(detail.description);
   if (note === null || detail?.lock !== null) return null;
-  const key = copyName(current, guest.cluster);
+  const key = copyName(at, guest.cluster);
   return {
     container: guest.name,
-    text: `${key} is the current copy but still has onboot=0 from ${note.by.join(', ')}, which did not complete; planned action: restore the previous value`,
+    text: `${key} is ${role} but still has onboot=0 from ${note.by.join(', ')}, which did not complete; planned action: restore the previous value`,
     act: (context) =>
       runReconcileOperation(context, guest, `restore the onboot setting of ${key}`, () => [
         {
           name: 'onboot',
           run: async (c, r) => {
-            const api = await quorateApi(c, current.cluster);
+            const api = await quorateApi(c, at.cluster);
             return (
-              (await restoreOnbootByApi(c, r, api, current)) ?? {
+              (await restoreOnbootByApi(c, r, api, at)) ?? {
                 note: 'onboot is already restored',
                 result: 'skipped',
               }

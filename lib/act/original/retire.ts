@@ -11,7 +11,7 @@ import { isGuardInPlace } from '../../decide/nodes/ha-guard.ts';
 import { decideRetirement } from '../../decide/proof/autostart-block.ts';
 import { BlockedError, FailedError, messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import type { PveApi } from '../../pve/api.ts';
-import type { ActContext } from '../operation/context.ts';
+import { assertSameGuest, type GuestContext } from '../operation/current-copy.ts';
 import { setGuard } from './ha-guard.ts';
 import { disableOnbootByShell } from '../copy/onboot-by-shell.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
@@ -24,7 +24,7 @@ import { notedAs, warning, type StepNote } from '../../model/step-note.ts';
  * has the guest's own vmid. Idempotent.
  */
 export async function retireOnline(
-  context: ActContext,
+  context: GuestContext,
   api: PveApi,
   original: Pick<Copy, 'node' | 'vmid' | 'type'>,
   sentence: string,
@@ -32,6 +32,7 @@ export async function retireOnline(
 ): Promise<void> {
   const { node, vmid } = original;
   const detail = await api.guestDetail(node, vmid, { signal: context.signal });
+  assertSameGuest(context, detail);
   const tags = [...new Set([...detail.tags, RETIRED_TAG])];
   // A copy keeps its lineage line. Without it, nothing would identify it as a copy that must stay stopped.
   const own = parseLineage(detail.description);
@@ -43,13 +44,14 @@ export async function retireOnline(
 
 /** Reverts `retireOnline` when the failover is rolled back. `onboot`: the previous value. Idempotent. */
 export async function unretire(
-  context: ActContext,
+  context: GuestContext,
   api: PveApi,
   original: Pick<Copy, 'node' | 'vmid' | 'type'>,
   { onboot, sentence }: { onboot: boolean | null; sentence: string },
 ): Promise<void> {
   const { node, vmid } = original;
   const detail = await api.guestDetail(node, vmid, { signal: context.signal });
+  assertSameGuest(context, detail);
   const turnOn = onboot === true && !detail.onboot ? { onboot: true } : {};
   const own = parseLineage(detail.description);
   const line = own === null ? null : { ...own, next: undefined };

@@ -1,6 +1,6 @@
 /** Handles an older copy on a recovered node: keeps it stopped, and removes its guard once it has onboot=0. */
 import { guestLabel, isHaSidOf, guestCommand } from '../../model/cluster/guest-kind.ts';
-import { detailOf } from '../../model/cluster/guest-lookup.ts';
+import { detailOf, detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Copies } from '../../decide/copies/find-copies.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
@@ -11,8 +11,9 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { ActContext } from '../operation/context.ts';
 import { armedNodes, disarmWatchdog } from '../fence/disarm-watchdog.ts';
-import { FailedError } from '../../util/errors.ts';
+import { FailedError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { removeBackupLock, staleLockFinding } from './backup-lock.ts';
+import { assertSameGuest } from '../operation/current-copy.ts';
 import { removeGuard } from './ha-guard.ts';
 import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
 import { runReconcileOperation } from '../operation/reconcile-operation.ts';
@@ -29,6 +30,7 @@ import { notedAs, type StepNote } from '../../model/step-note.ts';
 
 const POLL_INTERVAL_MS = 1_000;
 const STARTING_MS = 30_000;
+const STATUS_TIMEOUT_MS = 4_000;
 const NO_BLOCK: StepNote = { note: 'no autostart block', result: 'skipped' };
 
 /** The finding about an older copy, including what an interrupted backup has left on it. */
@@ -39,6 +41,7 @@ export function olderCopyFinding(
   old: Copy,
   observation: Observation,
 ): ReconcileFinding | null {
+  if (isLeftAlone(copies, old)) return null;
   const locked = staleLockFinding(context, guest, old, observation);
   const canFix = locked?.act != null;
   // `startall` lifts the lock and starts the copy, and a stand-alone node has no autostart block. So this can't wait
@@ -49,6 +52,10 @@ export function olderCopyFinding(
   const back = !canFix || unlock ? returnedCopyFinding(guest, copies, old, observation, { unlock }) : null;
   // The QEMU process left by an interrupted VM backup may occupy all of the VM's memory.
   return back ?? (canFix || old.type === 'qemu' ? locked : null);
+}
+
+function isLeftAlone({ rival, altered = [] }: Copies, old: Copy): boolean {
+  return old === rival?.copy || altered.includes(old);
 }
 
 /** `unlock`: a root shell removes the lock of an interrupted backup first. */
@@ -62,7 +69,7 @@ export function returnedCopyFinding(
   const { current } = copies;
   const view = observation.clusters[old.cluster];
   const detail = detailOf(view, old);
-  if (view === undefined || detail === undefined || current === null) return null;
+  if (view === undefined || detail === undefined || current === null || isLeftAlone(copies, old)) return null;
   // If two copies have the same epoch, an operator must decide which has the newer data.
   if (old.epoch >= current.epoch) return null;
   // Only the state shows this copy as older, and it may be the only one that is running.
@@ -97,13 +104,14 @@ export function returnedCopyFinding(
     wasRunning: detail.status === 'running',
     isAtHome: home?.cluster === old.cluster && home.node === old.node,
   };
+  const runsTwice = oldCopy.wasRunning && detailOfCopy(observation, current)?.status === 'running';
   return {
     container: guest.name,
     text: `${what}${runningText(detail, guard)}; planned action: ${[...(unlock ? ['unlock it'] : []), ...todo].join(', ')}`,
     // Starting a guarded guest becomes a request to the HA manager, which then keeps the guest running
     // (docs/proxmox.md, “Autostart block”).
     loud: detail.status === 'running' || isHaStartRequested(guard?.entry),
-    act: (context) => keepStopped(context, guest, { old, current, unlock, oldCopy }),
+    act: (context) => keepStopped(context, guest, { old, current, unlock, oldCopy, runsTwice }),
     neverTwo: true,
   };
 }
@@ -128,12 +136,18 @@ function requiredActions(detail: GuestDetail, guard: GuardParts | null): string[
 async function keepStopped(
   context: ActContext,
   guest: ProtectedGuest,
-  { old, current, unlock, oldCopy }: { old: Copy; current: Copy; unlock: boolean; oldCopy: OldCopy },
+  {
+    old,
+    current,
+    unlock,
+    oldCopy,
+    runsTwice,
+  }: { old: Copy; current: Copy; unlock: boolean; oldCopy: OldCopy; runsTwice: boolean },
 ): Promise<boolean> {
   const { cluster } = old;
   const closes = context.inventory.clusters[cluster]?.lowerVotes !== undefined;
   const isPaired = context.inventory.clusters[cluster]?.pair !== undefined;
-  if (isPaired && oldCopy.wasRunning)
+  if (runsTwice)
     context.reporter.report({
       kind: 'note',
       level: 'warn',
@@ -148,7 +162,7 @@ async function keepStopped(
     `keep ${copyName(old, guest.cluster)} stopped`,
     () => [
       ...(unlock ? [{ name: 'unlock', run: (c: OperationContext) => removeBackupLock(c, old) }] : []),
-      ...keepStoppedSteps(old, current),
+      ...keepStoppedSteps(old, current, { runsTwice }),
       ...(isPaired ? [{ name: 'read back', run: (c: OperationContext) => assertOnbootOff(c, old) }] : []),
       ...(closes ? [{ name: 'watchdog', run: (c: OperationContext) => disarmNodeWatchdog(c, old) }] : []),
     ],
@@ -157,13 +171,13 @@ async function keepStopped(
   );
 }
 
-/** The steps that stop an older copy and keep it stopped. */
-export function keepStoppedSteps(old: Copy, current: Copy): Step[] {
+/** The steps that stop an older copy and keep it stopped. `runsTwice`: the reason is that the current copy runs too. */
+export function keepStoppedSteps(old: Copy, current: Copy, { runsTwice = false } = {}): Step[] {
   return [
     // With a guard, a stop returns "OK" but the guest keeps running (docs/proxmox.md,
     // “Autostart block”), so remove the guard first.
     { name: 'remove guard before the stop', run: (c) => removeGuardBeforeStop(c, old) },
-    { name: 'stop original', run: (c, r: StepRecord) => stopReturned(c, r, old) },
+    { name: 'stop original', run: (c, r: StepRecord) => stopReturned(c, r, old, runsTwice ? current : null) },
     { name: 'onboot off', run: (c) => markRetired(c, old, current) },
     { name: 'remove guard', run: (c) => dropGuard(c, old) },
   ];
@@ -177,6 +191,7 @@ async function removeGuardBeforeStop(context: OperationContext, old: Copy): Prom
   const { signal } = context;
   const api = await quorateApi(context, old.cluster);
   const detail = await api.guestDetail(old.node, old.vmid, { signal });
+  assertSameGuest(context, detail);
   const entry = (await api.haResources({ signal })).find((e) => isHaSidOf(e.sid, old.vmid));
   if (detail.status !== 'running' && !isHaStartRequested(entry))
     return { note: `${guestLabel(old)} is not running`, result: 'skipped' };
@@ -186,7 +201,12 @@ async function removeGuardBeforeStop(context: OperationContext, old: Copy): Prom
 }
 
 /** Stops the copy, after waiting for any start in progress (autostart, the HA manager). */
-async function stopReturned(context: OperationContext, record: StepRecord, old: Copy): Promise<StepNote> {
+async function stopReturned(
+  context: OperationContext,
+  record: StepRecord,
+  old: Copy,
+  running: Copy | null,
+): Promise<StepNote> {
   const { runtime, signal } = context;
   const api = await quorateApi(context, old.cluster);
   const until = runtime.clock.now() + STARTING_MS;
@@ -195,8 +215,24 @@ async function stopReturned(context: OperationContext, record: StepRecord, old: 
     if (starting === undefined || runtime.clock.now() >= until) break;
     await runtime.clock.sleep(POLL_INTERVAL_MS, signal);
   }
+  if (running !== null && record.task === null) await assertStillRunning(context, running);
   const stopped = await stopSource(context, record, { from: old, hard: true });
   return record.task === null ? { note: notedAs(stopped).note, result: 'skipped' } : stopped;
+}
+
+/** An operator who goes back by hand may start the old copy first, and stop the current one after the poll. */
+async function assertStillRunning(context: OperationContext, current: Copy): Promise<void> {
+  const { apis, signal } = context;
+  try {
+    const detail = await apis
+      .get(current.cluster)
+      ?.guestDetail(current.node, current.vmid, { signal, timeoutMs: STATUS_TIMEOUT_MS });
+    if (detail?.status !== 'stopped') return;
+  } catch (error) {
+    // The poll's result stands.
+    return rethrowUnlessRequestFailed(error, signal);
+  }
+  throw new FailedError(`${copyName(current)} has been stopped in the meantime`);
 }
 
 async function markRetired(context: OperationContext, old: Copy, current: Copy): Promise<string> {

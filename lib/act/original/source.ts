@@ -15,6 +15,7 @@ import { assertBackupSlotFree, isBackupBusyError } from '../backup/backup-queue.
 import { createBackup } from '../backup/vzdump.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
+import { assertSameGuest } from '../operation/current-copy.ts';
 import { waitUntilVmIdle } from './busy-vm.ts';
 import { unretire } from './retire.ts';
 import { runTask } from '../operation/task.ts';
@@ -47,6 +48,7 @@ export async function stopSource(
   const { cluster, node, vmid } = from;
   const api = await quorateApi(context, cluster);
   const before = await api.guestDetail(node, vmid, { signal });
+  if (record.task === null) assertSameGuest(context, before);
   if (!hard) op.data.onboot ??= before.onboot;
   if (before.status === 'stopped' && record.task === null) return `${guestLabel(from)} on ${node} is stopped`;
   if (!hard) op.data.weStopped = true;

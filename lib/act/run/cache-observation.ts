@@ -2,6 +2,8 @@
 import { checkedAddresses } from '../../decide/canaries.ts';
 import type { Assessment } from '../../decide/decision-input.ts';
 import { allCopies } from '../../decide/copies/find-copies.ts';
+import { rememberGuest } from '../../decide/copies/recorded-copies.ts';
+import { mismatchProblem } from '../../decide/copies/unsettled.ts';
 import { detailOf, detailOfCopy, diskUsedBy, memoryUsedBy } from '../../model/cluster/guest-lookup.ts';
 import { isEndpointOfNode } from '../../model/cluster/node-key.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
@@ -41,6 +43,7 @@ export function cacheCopyFacts(
   return {
     ...record,
     ...(configLostAt !== undefined && awaitsStart ? { configLostAt } : {}),
+    known: rememberGuest({ guest, observation, record: before }, copies),
     ...(onbootBefore === undefined ? {} : { onbootBefore }),
     onbootOff: cacheOnboot(record, assessment, observation),
     resting: cacheStoppedCopies(record, assessment, observation),
@@ -90,7 +93,7 @@ function withCurrentCopyFacts(
   observation: Observation,
 ): GuestState {
   const { current } = copies;
-  if (current === null) return record;
+  if (current === null || mismatchProblem({ guest, observation, record }, current) !== null) return record;
   const detail = detailOf(observation.clusters[current.cluster], current);
   const moved =
     record.current !== null &&

@@ -35,6 +35,7 @@ import {
   unwantedOnbootFinding,
   unstartedCopyFinding,
 } from '../original/leftovers.ts';
+import { identityFindings } from '../original/identity-findings.ts';
 import { migrationFindings } from '../original/migrated.ts';
 import { orphanFinding } from '../original/orphans.ts';
 import { olderCopyFinding, returnedCopyFinding } from '../original/returned.ts';
@@ -71,6 +72,14 @@ export function reconcileFindings(
       if (finding !== null) found.push(finding);
     }
     if (op !== undefined) continue;
+    const subject = { guest, observation, record: state.containers[guest.name] };
+    const problems = copies.problems.map((text) => ({ container: guest.name, text, act: null }));
+    found.push(...identityFindings(subject, copies));
+    // Nothing else is changed until an operator has adopted a guest.
+    if (copies.unsettled !== undefined) {
+      found.push(...problems);
+      continue;
+    }
     const { current, pending, kept } = copies;
     const standbys = Object.values(observation.clusters)
       .flatMap((view) => view.standbys ?? [])
@@ -105,7 +114,7 @@ export function reconcileFindings(
       withheldOnbootFinding(state.containers[guest.name], guest, copies, observation);
     if (missingOnboot !== null) found.push(missingOnboot);
     found.push(...migrationFindings(guest, observation));
-    for (const problem of copies.problems) found.push({ container: guest.name, text: problem, act: null });
+    found.push(...problems);
   }
   found.push(...trackedGuestFindings(context, observation, busy));
   for (const view of Object.values(observation.clusters))
@@ -123,10 +132,18 @@ function observeModeFindings(
   copies: Copies,
   observation: Observation,
 ): ReconcileFinding[] {
-  return copies.superseded.flatMap((old) => {
+  const findings = copies.superseded.flatMap((old) => {
     const finding = returnedCopyFinding(guest, copies, old, observation);
     return finding === null ? [] : [withoutAction(finding, 'the guest has mode: observe')];
   });
+  return [...findings, ...rivalNotice(guest, copies)];
+}
+
+/** For a guest that is not protected, and so cannot be adopted. */
+function rivalNotice({ name }: ProtectedGuest, { rival, unsettled }: Copies): ReconcileFinding[] {
+  return rival === undefined || unsettled === undefined
+    ? []
+    : [{ container: name, text: unsettled.text, act: null }];
 }
 
 function withoutAction(finding: ReconcileFinding, why: string): ReconcileFinding {
@@ -155,6 +172,7 @@ function trackedGuestFindings(
       const obstacle = trackedGuestObstacle(trackedGuest, old, { observation, state: known, claimed });
       return [obstacle === null ? finding : withoutAction(finding, obstacle)];
     });
+    acts.push(...rivalNotice(guest, copies));
     if (why === 'off') return acts;
     const oldCopies = superseded.map((i) => copyName(i)).join(', ');
     return [

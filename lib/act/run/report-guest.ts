@@ -1,5 +1,4 @@
 /** Reports changes in a guest's status after a counted run. */
-import { guestLabel, isSameKind } from '../../model/cluster/guest-kind.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { formatSince } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -23,23 +22,6 @@ export function remindStillStopped(
 /** Whether a failover has moved the guest since `since` (epoch ms). */
 function hasMoved({ current }: GuestState, since: number | null): boolean {
   return since !== null && current?.phase === 'live' && current.was === undefined && current.since >= since;
-}
-
-/** Reports that the guest was deleted and that a guest of the other kind (VM or container) now has its vmid. */
-export function reportKindChange(
-  { reporter }: ActContext,
-  container: string,
-  before: GuestState | undefined,
-  { current }: GuestState,
-): void {
-  const was = before?.current ?? null;
-  if (was === null || current === null || was.epoch !== current.epoch || isSameKind(was, current)) return;
-  reporter.report({
-    kind: 'note',
-    level: 'warn',
-    container,
-    text: `changed from ${guestLabel(was)} on ${was.node} to ${guestLabel(current)} on ${current.node}; backups of ${guestLabel(was)} are no longer used`,
-  });
 }
 
 /** Reports what this run changed in a guest's health and failure count. */

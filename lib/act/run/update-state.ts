@@ -34,7 +34,7 @@ import {
   lastQuorumOf,
   cacheCopyFacts,
 } from './cache-observation.ts';
-import { reportGuestChanges, reportKindChange, remindStillStopped } from './report-guest.ts';
+import { reportGuestChanges, remindStillStopped } from './report-guest.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 
 /** An alert is sent when the health of all guests has been inconclusive for this long. */
@@ -127,7 +127,6 @@ export async function applyObservation(
   if (before.lastRunAt === null && after.lastRunAt !== null) reportAdoptedCopies(context, before, after);
   for (const [name, record] of Object.entries(after.containers)) {
     if (observation.probes[name] === undefined) continue;
-    reportKindChange(context, name, before.containers[name], record);
     reportGuestChanges(context, name, before.containers[name], record, count, now);
     if (reminders.includes(name)) remindStillStopped(context, name, record, now);
   }

@@ -7,7 +7,7 @@ import { clustersOf } from '../copies/clusters-and-vmids.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
 import { clockSkewText, isClockInDoubt, createdAtByHostClock } from './clocks.ts';
 import { suspiciousSize } from './damaged.ts';
-import { isEpochOfCopy, postdatesCopy, NO_MACS, macMismatch, identifyBackup } from './identity.ts';
+import { postdatesCopy, identifyBackup } from './identity.ts';
 import {
   backupStoragesIn,
   backupStoragesText,
@@ -201,13 +201,19 @@ function configProblem(backup: BackupView, better: BackupView | null, rules: Bac
 
 /** Why a backup may not be used as one of the current copy; null: it may. */
 function currentCopyProblem(backup: BackupView, rules: BackupRules): BackupProblem {
-  const { guest, current, macs, named } = rules;
-  const why = postdatesCopy(backup, current)
-    ? identityProblem(backup.archived, current, macs, guest.name)
-    : `older than the current copy (generation ${current.epoch})`;
-  if (why !== null) return { why, loss: false };
-  if (macs.length === 0 && named === undefined) return { why: NO_MACS, loss: false, isUnclaimed: true };
-  return ageProblem(backup, rules);
+  const whose = identifyBackup(backup, rules);
+  if (whose.kind === 'current') return ageProblem(backup, rules);
+  const isOlder = !postdatesCopy(backup, rules.current);
+  const older = { why: `older than the current copy (generation ${rules.current.epoch})`, loss: false };
+  if (whose.kind === 'retired')
+    return isOlder
+      ? older
+      : { why: `belongs to ${rules.guest.name}, generation ${whose.epoch}`, loss: false };
+  if (rules.named !== undefined && (whose.isUnclaimed ?? whose.isOfGuest) === true)
+    return ageProblem(backup, rules);
+  return isOlder
+    ? older
+    : { why: whose.why, loss: false, ...(whose.isUnclaimed === true ? { isUnclaimed: true } : {}) };
 }
 
 /**
@@ -217,8 +223,8 @@ function currentCopyProblem(backup: BackupView, rules: BackupRules): BackupProbl
 function earlierCopyProblem(backup: BackupView, rules: BackupRules): BackupProblem {
   const { current, named } = rules;
   const whose = identifyBackup(backup, rules);
-  const isUnclaimed = named !== undefined && 'why' in whose && whose.isUnclaimed === true;
-  if (whose.kind !== 'retired' && !isUnclaimed)
+  const isAccepted = named !== undefined && 'why' in whose && (whose.isUnclaimed ?? whose.isOfGuest) === true;
+  if (whose.kind !== 'retired' && !isAccepted)
     return { why: 'why' in whose ? whose.why : `belongs to generation ${whose.epoch}`, loss: false };
   const isOrigin = current.source !== undefined && archiveOf(backup.volid) === archiveOf(current.source);
   return isOrigin || named !== undefined
@@ -227,24 +233,6 @@ function earlierCopyProblem(backup: BackupView, rules: BackupRules): BackupProbl
         why: 'belongs to an earlier copy, and is older than the backup that the current copy was restored from',
         loss: true,
       };
-}
-
-function identityProblem(
-  archived: BackupView['archived'],
-  current: Copy,
-  macs: readonly string[],
-  name: string,
-): string | null {
-  if (archived === null) return 'its config has not been read';
-  const { lineage } = archived;
-  if (lineage !== null && (lineage.container !== name || !isEpochOfCopy(current, lineage.epoch)))
-    return `belongs to ${lineage.container}, generation ${lineage.epoch}`;
-  // A clone of the whole cluster has the same names, vmids and MACs, and perhaps the same datastore.
-  if (lineage !== null && lineage.cluster !== current.cluster)
-    return `belongs to another guest named ${name} in cluster ${lineage.cluster}`;
-  if (lineage === null && !isEpochOfCopy(current, 0))
-    return `lacks the lineage line of generation ${current.epoch}`;
-  return macs.length === 0 ? null : macMismatch(archived.macs, macs);
 }
 
 function ageProblem(backup: BackupView, rules: BackupRules): BackupProblem {

@@ -8,14 +8,23 @@ import { isSmbiosUuid } from '../../model/cluster/nets.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import type { Copy } from '../../model/decision.ts';
-import { clustersOf } from '../copies/clusters-and-vmids.ts';
+import { isRetired, type Lineage } from '../../model/copies/lineage.ts';
+import { clustersOf, isSameVmid } from '../copies/clusters-and-vmids.ts';
+import { matchesIdentifiers, recordedIdentifiers } from '../copies/identity.ts';
+import { createdAtByHostClock } from './clocks.ts';
 
-/** `unknown`: the config inside could not be read, or proves nothing. */
+/** `unknown`: the config inside could not be read, or does not show which copy it is. */
 export type BackupOwner =
   | { readonly kind: 'current'; readonly epoch: number }
   | { readonly kind: 'retired'; readonly epoch: number }
-  /** `isUnclaimed`: nothing contradicts the backup, but the guest's MAC addresses are unknown. */
-  | { readonly kind: 'foreign' | 'unknown'; readonly why: string; readonly isUnclaimed?: true };
+  | {
+      readonly kind: 'foreign' | 'unknown';
+      readonly why: string;
+      /** Nothing contradicts the backup, but the guest's MAC addresses are unknown. */
+      readonly isUnclaimed?: true;
+      /** The backup has the guest's MAC addresses, so an operator may name it. */
+      readonly isOfGuest?: true;
+    };
 
 export interface BackupOwnerRules {
   readonly guest: ProtectedGuest;
@@ -37,34 +46,66 @@ export function identifyBackup(backup: BackupView, { guest, current, macs }: Bac
     };
   if (archived === null)
     return { kind: 'unknown', why: backup.problem ?? backup.unfinished ?? 'its config has not been read' };
-  const { lineage } = archived;
-  if (lineage !== null && (lineage.container !== guest.name || lineage.vmid !== backup.vmid))
+  // A line that names another vmid came with a restore, and says nothing about the guest that was backed up.
+  const line = archived.lineage?.vmid === backup.vmid ? archived.lineage : null;
+  if (line !== null && line.container !== guest.name)
     return {
       kind: 'foreign',
-      why: `belongs to ${lineage.container}, generation ${lineage.epoch} (${guestLabel({ ...lineage, type: backup.type })})`,
+      why: `belongs to ${line.container}, generation ${line.epoch} (${guestLabel({ ...line, type: backup.type })})`,
     };
-  // The guest's copies cannot be in that cluster, so the backup is of another guest with the same name.
-  if (lineage !== null && ![backup.cluster, ...clustersOf(guest, undefined)].includes(lineage.cluster))
-    return {
-      kind: 'foreign',
-      why: `belongs to another guest named ${guest.name} in cluster ${lineage.cluster}`,
-    };
-  if (macs.length === 0) return { kind: 'unknown', why: NO_MACS, isUnclaimed: true };
-  const other = macMismatch(archived.macs, macs);
-  if (other !== null) return { kind: 'foreign', why: other };
-  const epoch = lineage?.epoch ?? (backup.vmid === guest.vmid ? 0 : null);
-  if (epoch === null)
-    return { kind: 'unknown', why: `${guestLabel(backup)} is not the original, and has no lineage line` };
-  if (epoch < current.epoch && !isEpochOfCopy(current, epoch)) return { kind: 'retired', epoch };
-  const there = lineage === null || lineage.cluster === current.cluster;
+  // A clone of the whole cluster has the same names, vmids and MACs, and perhaps the same datastore.
   if (
-    there &&
-    isEpochOfCopy(current, epoch) &&
-    backup.vmid === current.vmid &&
-    postdatesCopy(backup, current)
+    line !== null &&
+    ![backup.cluster, current.cluster, ...clustersOf(guest, undefined)].includes(line.cluster)
   )
-    return { kind: 'current', epoch };
-  return { kind: 'unknown', why: `belongs to generation ${epoch}, not to the current copy` };
+    return {
+      kind: 'foreign',
+      why: `belongs to another guest named ${guest.name} in cluster ${line.cluster}`,
+    };
+  const other = macs.length === 0 ? null : macMismatch(archived.macs, macs);
+  if (other !== null) return { kind: 'foreign', why: other };
+  const owner = line === null ? ownerWithoutLine(backup, guest, current) : ownerByLine(backup, line, current);
+  if (macs.length > 0) return owner;
+  return { kind: 'unknown', why: NO_MACS, isUnclaimed: true };
+}
+
+function ownerByLine(backup: BackupView, { cluster, epoch }: Lineage, current: Copy): BackupOwner {
+  if (!isEpochOfCopy(current, epoch) && epoch < current.epoch) return { kind: 'retired', epoch };
+  const isOwn = isEpochOfCopy(current, epoch) && isSameVmid({ cluster, vmid: backup.vmid }, current);
+  if (isOwn && postdatesCopy(backup, current)) return { kind: 'current', epoch };
+  const why = isOwn
+    ? `older than the current copy (generation ${current.epoch})`
+    : `belongs to generation ${epoch}, not to the current copy`;
+  return { kind: 'unknown', why, isOfGuest: true };
+}
+
+/** An original has no line, and an operator may have replaced a copy's notes. Only the vmid and the time are left. */
+function ownerWithoutLine(backup: BackupView, guest: ProtectedGuest, current: Copy): BackupOwner {
+  const isOriginalVmid = backup.vmid === guest.vmid;
+  const inherited = backup.archived?.lineage ?? null;
+  // Such an original has replaced a later copy. Its backups count once a run has given it a line of its own.
+  if (current.epoch === 0 && inherited?.container === guest.name)
+    return {
+      kind: 'unknown',
+      why: `belongs to ${guest.name}, generation ${inherited.epoch} (${guestLabel({ ...inherited, type: backup.type })})`,
+      isOfGuest: true,
+    };
+  const isOwnPeriod = isEpochOfCopy(current, 0) && postdatesCopy(backup, current);
+  if (backup.vmid === current.vmid) {
+    if (isOwnPeriod && (current.was ?? current).since === 0) return { kind: 'current', epoch: 0 };
+    // A job may still back up the original, whose vmid a copy in another cluster may have too.
+    const isOriginal =
+      (isOriginalVmid && current.cluster !== guest.cluster) ||
+      (backup.archived !== null && isRetired(backup.archived));
+    if (!isOriginal && (isOwnPeriod || createdAtByHostClock(backup) >= current.since))
+      return { kind: 'current', epoch: current.epoch };
+  }
+  if (isOriginalVmid && current.epoch > 0) return { kind: 'retired', epoch: 0 };
+  const why =
+    backup.vmid === current.vmid
+      ? `older than the current copy (generation ${current.epoch})`
+      : `${guestLabel(backup)} is not the original, and has no lineage line`;
+  return { kind: 'unknown', why, isOfGuest: true };
 }
 
 /**
@@ -89,25 +130,24 @@ export function isEpochOfCopy({ epoch, was }: Pick<Copy, 'epoch' | 'was'>, of: n
   return of === epoch || of === was?.epoch;
 }
 
-/**
- * The MAC addresses that identify a guest's backups: from the inventory, or else from its current or last known config.
- */
+/** The MAC addresses that identify a guest's backups: those on record, or else those of its current config. */
 export function knownMacs(
   guest: ProtectedGuest,
   current: Copy,
   observation: Pick<Observation, 'clusters'>,
   cached: GuestState | undefined,
 ): string[] {
-  if (guest.macs.length > 0) return [...guest.macs];
+  const recorded = recordedIdentifiers({ guest, record: cached });
   // An outdated view has an older config at that vmid, such as a standby's with other MACs.
   const isOutdated = outdatedCopy(observation, current) !== undefined;
   const detail = isOutdated ? undefined : detailOfCopy(observation, current);
-  const identity = cached?.identity ?? null;
-  const remembered = identity?.vmid === current.vmid ? identity.macs : undefined;
+  const isOwn = detail !== undefined && matchesIdentifiers(detail, recorded);
+  if (isOwn || recorded.macs.length > 0)
+    return [...new Set([...(isOwn ? detail.macs : []), ...recorded.macs])];
   const filed = observation.clusters[current.cluster]?.silentConfigs?.find(
     ({ node, vmid }) => node === current.node && vmid === current.vmid,
   );
-  return detail?.macs ?? remembered ?? filed?.macs ?? [];
+  return filed?.macs ?? [];
 }
 
 export const NO_MACS =

@@ -121,6 +121,11 @@ export function isSameLocation(
   return a.cluster === b.cluster && a.node === b.node && a.vmid === b.vmid;
 }
 
+/** Whether both have the same vmid in the same cluster, on whichever node. */
+export function isSameVmid(a: Pick<Copy, 'cluster' | 'vmid'>, b: Pick<Copy, 'cluster' | 'vmid'>): boolean {
+  return a.cluster === b.cluster && a.vmid === b.vmid;
+}
+
 /** The target's name: `pve2`, or `attic/pve2` in another cluster than `home`. */
 export function targetLabel({ cluster, node }: Target, home: string): string {
   return cluster === home ? node : `${cluster}/${node}`;

@@ -4,15 +4,26 @@ import { storedKind } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { detailOfCopy, guestsAt } from '../../model/cluster/guest-lookup.ts';
-import { guestOnOwnVmid } from './kind-change.ts';
-import { lineageClaims, macsOfCopies } from './trusted-lineage.ts';
+import { identifiersOf, identifyGuest, isRecordOf, type Subject } from './identity.ts';
+import { listedPlace, olderRecordedCopies } from './recorded-copies.ts';
+import {
+  alteredCopyProblem,
+  findRival,
+  mismatchProblem,
+  rivalProblem,
+  successorProblem,
+  type Rival,
+  type Unsettled,
+} from './unsettled.ts';
+import { findGuard } from '../nodes/ha-guard.ts';
+import { lineageClaims, type LineageClaim } from './trusted-lineage.ts';
 import { migratedCopies, locateKnownCopy } from './migrated.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
-import type { Lineage } from '../../model/copies/lineage.ts';
+import { isRetired, type Lineage } from '../../model/copies/lineage.ts';
 import { isVolid } from '../../model/cluster/volid.ts';
-import { isSameLocation, viewsOf } from './clusters-and-vmids.ts';
-import { identifyOwnVmidOccupant } from './own-vmid.ts';
+import { isSameLocation, isSameVmid, viewsOf } from './clusters-and-vmids.ts';
+import { identifyOwnVmidOccupant, type OwnVmidOccupant } from './own-vmid.ts';
 import { copyKey, copyName, parseCopyKey } from './names.ts';
 import {
   driftProblems,
@@ -38,6 +49,12 @@ export interface Copies {
   readonly problems: readonly string[];
   /** Those of `problems` that only lack a response: a guest that may be a later copy can't be read. */
   readonly unread: readonly string[];
+  /** Set if only an operator can tell which guest is the protected one. `problems` has its text too. */
+  readonly unsettled?: Unsettled;
+  /** The older copy that an operator has started in place of the current one. It is not stopped. */
+  readonly rival?: Rival;
+  /** Those of `superseded` that have other identifiers now. They need proof, but are left alone. */
+  readonly altered?: readonly Copy[];
 }
 
 /** All copies: the current one first, pending ones last. */
@@ -75,12 +92,67 @@ export function copiesOf(
   cached: GuestState | undefined,
   { onlyLines = false, makers = false }: { readonly onlyLines?: boolean; readonly makers?: boolean } = {},
 ): Copies {
-  const { believed, doubts } = lineageClaims(guest, observation, cached, { all: onlyLines });
-  const macs = macsOfCopies(guest, observation, cached);
-  const { known, problem: unseenMove } = locateKnownCopy(guest, observation, cached?.current ?? null);
+  const subject = { guest, observation, record: cached };
+  const recorded = isRecordOf(guest, cached) ? (cached?.current ?? null) : null;
+  const { known, problem: unseenMove } = locateKnownCopy(guest, observation, recorded);
+  const claims = lineageClaims(guest, observation, cached, { all: onlyLines });
+  const believed = claims.believed.filter((claim) => !isRestoredLine(claim, known, observation));
   const moves = [...migratedCopies(guest, observation).map(({ problem }) => problem), unseenMove];
-  const problems = [...moves.filter((problem) => problem !== null), ...doubts];
-  const found: Copy[] = believed.map(({ cluster, node, vmid, type, line }) => ({
+  const problems = [...moves.filter((problem) => problem !== null), ...claims.doubts];
+  const found = believed.map(copyOfClaim);
+  const home = observation.clusters[guest.cluster];
+  const drift = driftProblems(guest, observation, found);
+  problems.push(...drift);
+  const taken = found.some((i) => isSameVmid(i, guest));
+  const type = (found[0] ?? known ?? (home && guestsAt(home, guest.vmid)[0]))?.type ?? 'lxc';
+  const attempts = attemptsOf(cached);
+  const named = believed.flatMap(({ line }) => successorOnOwnVmid(line));
+  const place = listedPlace(subject, { ...guest, type });
+  // With `same-vmid`, and after a failback, the guest that the state records as a later copy is not the original.
+  const knownThere = known !== null && known.epoch > 0 && place !== null && isSameLocation(known, place);
+  const isOvertaken = knownThere && named.some(({ epoch }) => epoch > known.epoch);
+  const own =
+    place === null ||
+    taken ||
+    (knownThere && !isOvertaken) ||
+    // A guest that no lineage line names as the original of these copies is unrelated.
+    (drift.length > 0 && found.length > 0) ||
+    attempts.some((attempt) => isSameLocation(attempt, place))
+      ? null
+      : ownVmidOccupant(subject, place, { copies: [...found, ...(known === null ? [] : [known])], named });
+  if (own?.doubt != null) problems.push(own.doubt);
+  if (own?.is != null) found.push(own.is);
+  const isMissing =
+    known !== null &&
+    known.epoch > 0 &&
+    !isOvertaken &&
+    !found.some((i) => i.epoch === known.epoch) &&
+    !addUnreadableCopy(subject, known, found);
+  // Such a copy has no lineage line because its restore was interrupted, or its node is unreachable.
+  for (const attempt of attempts)
+    if (isListed(attempt, observation) && !found.some((i) => i.epoch === attempt.epoch)) found.push(attempt);
+  const lines = believed.map(({ line }) => line);
+  found.push(...olderRecordedCopies(subject, found, lines));
+  const unread: string[] = [];
+  const macs = new Set(identifiersOf(subject).macs);
+  for (const view of viewsOf(guest, observation, cached)) {
+    const unreadHere = unreadableConfigProblems(guest, view, { observation, found, known, type });
+    unread.push(...unreadHere);
+    problems.push(...unreadHere, ...missingLineageProblems(guest, view, found, { macs, makers, type }));
+  }
+  const reported = own !== null && (own.doubt !== null || own.is?.epoch !== 0);
+  problems.push(...sameVmidProblems(guest, home, known, { type, taken: taken || reported }));
+  const kept = found.filter((i) => i.kept === true && !wasStarted(i, observation));
+  const others = found.filter((i) => !kept.includes(i));
+  const copies = withIdentities(subject, { ...classifyCopies(guest, others, problems), kept, unread });
+  if (!isMissing || copies.unsettled !== undefined) return copies;
+  const missing = `${guest.name} was last seen as ${copyName(known, guest.cluster)}, but that copy is no longer in the cluster; if it was removed intentionally, run \`proxwarden ack ${guest.name} --forget-copy\``;
+  return { ...copies, problems: [...copies.problems, missing] };
+}
+
+/** The copy that a lineage line describes. */
+export function copyOfClaim({ cluster, node, vmid, type, line }: LineageClaim): Copy {
+  return {
     cluster,
     node,
     vmid,
@@ -92,57 +164,67 @@ export function copiesOf(
     ...(line.was === undefined ? {} : { was: { epoch: line.was, since: line.wasSince ?? 0 } }),
     ...(isVolid(line.source) ? { source: line.source } : {}),
     ...(line.kept === undefined || line.phase === 'live' ? {} : { kept: true }),
-  }));
-  const home = observation.clusters[guest.cluster];
-  const views = viewsOf(guest, observation, cached);
-  const drift = driftProblems(guest, observation, found);
-  problems.push(...drift);
-  const taken = found.some((i) => i.cluster === guest.cluster && i.vmid === guest.vmid);
-  const { guest: original, doubt } = guestOnOwnVmid(guest, home, { copy: found[0], known });
-  if (doubt !== null) problems.push(doubt);
-  const type = (found[0] ?? original ?? known)?.type ?? 'lxc';
-  // If copies exist, a guest that no lineage line names as their original is unrelated and is not touched. With
-  // `same-vmid` a copy has the original's vmid, so a guest that the state records as a later copy is not the original.
-  const knownThere =
+  };
+}
+
+/** Whether an older line has come back with a backup that an operator restored over the current copy. */
+function isRestoredLine(claim: LineageClaim, known: Copy | null, { clusters }: Observation): boolean {
+  return (
     known !== null &&
-    known.epoch > 0 &&
-    original !== undefined &&
-    isSameLocation(known, { ...original, cluster: guest.cluster });
-  const attempts = attemptsOf(cached);
-  const own =
-    original === undefined ||
-    taken ||
-    knownThere ||
-    (drift.length > 0 && found.length > 0) ||
-    attempts.some((attempt) => isSameLocation(attempt, { ...original, cluster: guest.cluster }))
+    claim.line.epoch < known.epoch &&
+    isSameLocation(claim, known) &&
+    outdatedAt(clusters[known.cluster], known) === undefined
+  );
+}
+
+/** The guest on the inventory's vmid. Once there are later copies, it may be a new guest or an operator's restore. */
+function ownVmidOccupant(
+  subject: Subject & { readonly observation: Observation },
+  place: Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>,
+  { copies, named }: { readonly copies: readonly Copy[]; readonly named: readonly Copy[] },
+): OwnVmidOccupant | null {
+  const { guest, observation, record } = subject;
+  const highest = Math.max(0, ...copies.map(({ epoch }) => epoch));
+  const macs = new Set(identifiersOf(subject).macs);
+  const own = identifyOwnVmidOccupant({ guest, observation, occupant: place, highest, named, macs });
+  if (!copies.some(({ phase }) => phase === 'live')) return own;
+  const view = observation.clusters[place.cluster];
+  const detail = detailOfCopy(observation, place);
+  const isRecorded =
+    record?.known?.isOriginalGone !== true ||
+    own.doubt !== null ||
+    (detail !== undefined && isRetired(detail)) ||
+    (view !== undefined && findGuard(view, place) !== null);
+  const identity = identifyGuest(subject, place, isRecorded);
+  return identity === 'lookalike' || identity === 'unrelated' ? null : own;
+}
+
+/** Applies the rule of identity.ts to the copies that are on record. */
+function withIdentities(subject: Subject & { readonly observation: Observation }, copies: Copies): Copies {
+  const { current } = copies;
+  // An outdated view has an older config at the current copy's vmid.
+  if (current !== null && outdatedAt(subject.observation.clusters[current.cluster], current) !== undefined)
+    return copies;
+  const identityOf = (old: Copy) => (old.phase === 'restored' ? 'unread' : identifyGuest(subject, old, true));
+  const superseded = copies.superseded.filter((old) => !['unrelated', 'standby'].includes(identityOf(old)));
+  const altered = superseded.filter((old) => identityOf(old) === 'altered');
+  const rival = current === null ? null : findRival(subject, current, superseded);
+  const unsettled =
+    (current === null || rival === null ? null : rivalProblem(subject, current, rival)) ??
+    successorProblem(subject, current, [...allCopies({ ...copies, superseded }), ...copies.kept]) ??
+    (current === null
       ? null
-      : identifyOwnVmidOccupant({
-          guest,
-          observation,
-          occupant: original,
-          highest: Math.max(0, known?.epoch ?? 0, ...found.map((i) => i.epoch)),
-          named: believed.flatMap(({ line }) => successorOnOwnVmid(line)),
-          macs,
-        });
-  if (own?.doubt != null) problems.push(own.doubt);
-  if (own?.is != null) found.push(own.is);
-  if (known !== null && known.epoch > 0 && !found.some((i) => i.epoch === known.epoch)) {
-    addUnreadableCopy(guest, known, observation.clusters[known.cluster], found, problems);
-  }
-  // Such a copy has no lineage line because its restore was interrupted, or its node is unreachable.
-  for (const attempt of attempts)
-    if (isListed(attempt, observation) && !found.some((i) => i.epoch === attempt.epoch)) found.push(attempt);
-  const unread: string[] = [];
-  for (const view of views) {
-    const unreadHere = unreadableConfigProblems(guest, view, { observation, found, known, type });
-    unread.push(...unreadHere);
-    problems.push(...unreadHere, ...missingLineageProblems(guest, view, found, { macs, makers, type }));
-  }
-  const reported = own !== null && (own.doubt !== null || own.is?.epoch !== 0);
-  problems.push(...sameVmidProblems(guest, home, known, { type, taken: taken || reported }));
-  const kept = found.filter((i) => i.kept === true && !wasStarted(i, observation));
-  const others = found.filter((i) => !kept.includes(i));
-  return { ...classifyCopies(guest, others, problems), kept, unread };
+      : (mismatchProblem(subject, current) ??
+        altered.flatMap((old) => alteredCopyProblem(subject, current, old) ?? [])[0]));
+  return {
+    ...copies,
+    superseded,
+    ...(altered.length === 0 ? {} : { altered }),
+    ...(rival === null ? {} : { rival }),
+    ...(unsettled == null
+      ? {}
+      : { unsettled, problems: [...copies.problems, `${unsettled.text}; ${unsettled.next}`] }),
+  };
 }
 
 /** The copy that took over under the guest's own vmid, according to this lineage line. */
@@ -153,31 +235,26 @@ function successorOnOwnVmid({ cluster, next, operation }: Lineage): Copy[] {
     : [{ ...key, cluster: key.cluster ?? cluster, phase: 'live', since: 0, operation }];
 }
 
-/** Adds a known copy whose config can't be read now, as long as its node lists its vmid. */
-function addUnreadableCopy(
-  { name, cluster }: Pick<ProtectedGuest, 'name' | 'cluster'>,
-  known: Copy,
-  view: ClusterView | undefined,
-  found: Copy[],
-  problems: string[],
-): void {
-  // The copy's config was moved aside for the copy that has its vmid now.
-  const movedAside = found.some(
+/**
+ * Adds a known copy whose line can't be read now, as long as its node lists its vmid. Returns false if the copy has
+ * disappeared from its cluster.
+ */
+function addUnreadableCopy(subject: Subject, known: Copy, found: Copy[]): boolean {
+  const view = subject.observation.clusters[known.cluster];
+  // A later copy has its place, or its config was moved aside for the copy that has its vmid now.
+  const isReplaced = found.some(
     (i) =>
-      i.cluster === known.cluster &&
-      i.vmid === known.vmid &&
-      view?.lineages.some(
-        ({ node, vmid, line }) => node === i.node && vmid === i.vmid && line.supersedes === copyKey(known),
-      ) === true,
+      isSameVmid(i, known) &&
+      ((i.node === known.node && i.epoch > known.epoch) ||
+        view?.lineages.some(
+          ({ node, vmid, line }) => node === i.node && vmid === i.vmid && line.supersedes === copyKey(known),
+        ) === true),
   );
-  if (movedAside) return;
-  if (view !== undefined && (listsVmid(view, known) || outdatedAt(view, known) !== undefined))
-    found.push(known);
+  if (isReplaced || view === undefined) return true;
+  const isThere = listsVmid(view, known) && identifyGuest(subject, known, true) !== 'standby';
+  if (isThere || outdatedAt(view, known) !== undefined) found.push(known);
   // A higher epoch in the cluster always overrides the state.
-  else if (view?.quorate === true && !found.some((i) => i.epoch > known.epoch && i.phase === 'live'))
-    problems.push(
-      `${name} was last seen as ${copyName(known, cluster)}, but that copy is no longer in the cluster; if it was removed intentionally, run \`proxwarden ack ${name} --forget-copy\``,
-    );
+  return !view.quorate || found.some((i) => i === known || (i.epoch > known.epoch && i.phase === 'live'));
 }
 
 function listsVmid(view: ClusterView, { node, vmid }: Pick<Copy, 'node' | 'vmid' | 'type'>): boolean {

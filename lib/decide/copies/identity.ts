@@ -11,7 +11,7 @@ import { isRetired, lineageMatchesGuest, parseLineage, PROXWARDEN_TAG } from '..
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
-import { mayHaveVmid } from './clusters-and-vmids.ts';
+import { isSameVmid, mayHaveVmid } from './clusters-and-vmids.ts';
 import { isHalfRestored } from './half-restored.ts';
 import { copyName } from './names.ts';
 
@@ -48,14 +48,15 @@ export function identifyGuest(subject: Subject, place: Place, isRecorded: boolea
   const detail = detailOf(view, place);
   const listed = view && guestsAt(view, place.vmid).find(({ node }) => node === place.node);
   const remembered = recordedMismatch(subject.record, place);
-  if (remembered?.isDismissed === true || !isSameKind(detail ?? listed ?? place, place)) return 'unrelated';
+  const altered = remembered?.isDismissed === true ? 'unrelated' : 'altered';
+  if (!isSameKind(detail ?? listed ?? place, place)) return 'unrelated';
   if (detail === undefined)
-    return remembered === undefined ? 'unread' : remembered.isAltered === true ? 'altered' : 'unrelated';
+    return remembered === undefined ? 'unread' : remembered.isAltered === true ? altered : 'unrelated';
   if (detail.standby !== undefined) return 'standby';
   // A restore writes the config last.
   if (isHalfRestored(detail) || (detail.config.mounts.length === 0 && isRetired(detail))) return 'unread';
   if (matchesIdentifiers(detail, identifiersOf(subject))) return isRecorded ? 'copy' : 'lookalike';
-  return isRecorded && bearsMarks(subject, detail) ? 'altered' : 'unrelated';
+  return isRecorded && bearsMarks(subject, detail) ? altered : 'unrelated';
 }
 
 /**
@@ -78,22 +79,24 @@ export function whyLeftAlone(subject: Subject, copy: Place): string | null {
     case 'unrelated':
       break;
   }
-  if (detail !== undefined && !isSameKind(detail, copy))
-    return `${name} was ${what}, but that vmid now belongs to ${guestLabel(detail)}`;
+  const view = subject.observation.clusters[copy.cluster];
+  const there = detail ?? (view && guestsAt(view, copy.vmid)[0]);
+  if (there !== undefined && !isSameKind(there, copy))
+    return `${name} was ${guestLabel(copy)}, but that vmid now belongs to ${copyName(there)}`;
   const found = detail?.macs ?? recordedMismatch(subject.record, copy)?.macs ?? [];
   return mismatchText(name, what, found, identifiersOf(subject));
 }
 
 /**
  * The same for a config that a step has read just before its request. Only the inventory and the state supply the
- * identifiers.
+ * identifiers. The remains of a restore have none.
  */
 export function whyOtherGuest(
   { guest, record }: Omit<Subject, 'observation'>,
   detail: GuestDetail,
 ): string | null {
   const known = recordedIdentifiers({ guest, record });
-  return matchesIdentifiers(detail, known)
+  return detail.config.mounts.length === 0 || matchesIdentifiers(detail, known)
     ? null
     : mismatchText(guest.name, copyName(detail), detail.macs, known);
 }
@@ -139,7 +142,10 @@ export function identifiersOf(subject: Subject): Identifiers {
 /** The identifiers in the inventory and the state. */
 export function recordedIdentifiers({ guest, record }: Omit<Subject, 'observation'>): Identifiers {
   const own = isRecordOf(guest, record) ? record : undefined;
-  const macs = [...guest.macs, ...(own?.identity?.macs ?? []), ...(own?.known?.macs ?? [])];
+  const read = own?.identity ?? null;
+  const isRead =
+    read !== null && (mayHaveVmid(guest, read.cluster, read.vmid) || read.vmid === own?.current?.vmid);
+  const macs = [...guest.macs, ...(isRead ? read.macs : []), ...(own?.known?.macs ?? [])];
   return { macs: [...new Set(macs)], uuid: own?.known?.uuid };
 }
 
@@ -149,11 +155,13 @@ export function isRecordOf({ cluster, vmid }: ProtectedGuest, record: Subject['r
   return current === null || current.epoch > 0 || (current.cluster === cluster && current.vmid === vmid);
 }
 
+/** What the last read found on a vmid, unless a failover has put the current copy there since. */
 export function recordedMismatch(
   record: Subject['record'],
-  { cluster, vmid }: Pick<Copy, 'cluster' | 'vmid'>,
+  place: Pick<Copy, 'cluster' | 'vmid'>,
 ): Mismatch | undefined {
-  return record?.known?.mismatches.find((other) => other.cluster === cluster && other.vmid === vmid);
+  const since = record?.current != null && isSameVmid(record.current, place) ? record.current.since : 0;
+  return record?.known?.mismatches.find((other) => isSameVmid(other, place) && other.readAt >= since);
 }
 
 /** Whether a guest has what a new guest on a reused vmid would not have: ProxWarden's marks, or the guest's address. */

@@ -7,7 +7,7 @@ import { guestLabel, storedKind } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { isRetired } from '../../model/copies/lineage.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
-import type { GuestView, Observation } from '../../model/cluster/observation.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import { isSameLocation } from './clusters-and-vmids.ts';
 
@@ -15,7 +15,7 @@ export interface OwnVmidInput {
   readonly guest: ProtectedGuest;
   readonly observation: Observation;
   /** The guest with that vmid, whose line is not known. */
-  readonly occupant: Pick<GuestView, 'node' | 'vmid' | 'type'>;
+  readonly occupant: Pick<Copy, 'node' | 'vmid' | 'type'>;
   /** The highest epoch of all known lines. */
   readonly highest: number;
   /** The copies that other copies' lines name as having taken over from them (`next`). */

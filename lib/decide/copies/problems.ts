@@ -20,6 +20,7 @@ import {
   entriesOnCopyVmids,
   isSameLocation,
 } from './clusters-and-vmids.ts';
+import { adoptCommand } from './identity.ts';
 import { lowestEpochOf, mayBeLaterCopyVmid } from './next-copy.ts';
 import { parseCopyKey } from './names.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
@@ -51,10 +52,15 @@ export function driftProblems(
         );
     }
   const message = originals.size > 0 ? [...originals] : copies.map((i) => i.vmid);
+  // An adopted guest may have any vmid.
+  const isAdopted = (copy: Copy): boolean =>
+    observation.clusters[copy.cluster]?.lineages.some(
+      ({ vmid, line }) => vmid === copy.vmid && line.adopted === guest.vmid,
+    ) === true;
   const ours =
     originals.size > 0
       ? originals.has(guest.vmid)
-      : copies.every((i) => i.vmid === guest.vmid || mayHaveVmid(guest, i.cluster, i.vmid));
+      : copies.every((i) => i.vmid === guest.vmid || mayHaveVmid(guest, i.cluster, i.vmid) || isAdopted(i));
   const type = copies[0]?.type;
   if (copies.length > 0 && !ours)
     problems.push(
@@ -167,18 +173,18 @@ export function missingLineageProblems(
           ];
     // In another cluster any guest may have the original's vmid, so only the MAC addresses identify a copy.
     if (known.size === 0 ? vmid === guest.vmid : !macs.some((mac) => known.has(mac))) return [];
+    const what = home
+      ? `has a vmid that is reserved for copies of ${guest.name}`
+      : `in cluster ${cluster} may be a copy of ${guest.name}`;
     return [
-      home
-        ? `${guestLabel({ vmid, type })} on ${node} has a vmid that is reserved for copies of ${guest.name}, but its notes have no valid lineage line`
-        : `${guestLabel({ vmid, type })} on ${node} in cluster ${cluster} may be a copy of ${guest.name}, but its notes have no valid lineage line`,
+      `${guestLabel({ vmid, type })} on ${node} ${what}, but its notes have no valid lineage line; if it is the current copy, run ${adoptCommand(guest, { cluster, vmid })}`,
     ];
   });
 }
 
 /**
  * Problems specific to `same-vmid`, where only a lineage line distinguishes the original from its copies. An unreadable
- * config is therefore ambiguous unless the state records which copy was there, and a readable config of a copy must
- * have its line.
+ * config is therefore ambiguous unless the state records which copy was there.
  */
 export function sameVmidProblems(
   guest: ProtectedGuest,
@@ -189,14 +195,8 @@ export function sameVmidProblems(
   const { name, cluster, vmid, failover } = guest;
   const ref = view && guestsAt(view, vmid).find((g) => g.type === type);
   if (view === undefined || ref === undefined || taken) return [];
-  const read = detailOf(view, ref) !== undefined;
+  if (detailOf(view, ref) !== undefined) return [];
   const wasThere = known !== null && isSameLocation(known, { cluster, node: ref.node, vmid });
-  if (read)
-    return wasThere && known.epoch > 0
-      ? [
-          `${guestLabel(ref)} on ${ref.node} is known as a copy of ${name}, but its notes have no valid lineage line`,
-        ]
-      : [];
   const isUnreachable = !apiResponds(view, ref.node);
   return failover.identity === 'same-vmid' && !wasThere && isUnreachable
     ? [

@@ -7,6 +7,7 @@ import { StoredGuest } from '../../model/inventory/protected-guest-schema.ts';
 import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
 import { copiesOf, type Copies } from './find-copies.ts';
+import { identifiersOf, whyLeftAlone } from './identity.ts';
 import { parseCopyKey } from './names.ts';
 import { PROXWARDEN_TAG, type Lineage } from '../../model/copies/lineage.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
@@ -88,19 +89,17 @@ function hasListedCopy(guest: ProtectedGuest, observation: Observation): boolean
 
 /**
  * Whether a superseded copy certainly belongs to this guest. A copy's lineage line proves that. An original has no line
- * and is no longer in the inventory, so it must share a MAC address with the current copy.
+ * and is no longer in the inventory, so the guest's identifiers must be known.
  */
 export function isProvenCopy(
-  { copies: { current }, guest }: TrackedGuest,
+  { guest }: TrackedGuest,
   old: Copy,
   observation: Observation,
   state: TrackingState,
 ): boolean {
   if (old.epoch > 0) return true;
-  const detail = detailOfCopy(observation, old);
-  const macs = current === null ? [] : (detailOfCopy(observation, current)?.macs ?? []);
-  const known = new Set([...macs, ...(state.containers[guest.name]?.identity?.macs ?? [])]);
-  return detail !== undefined && detail.macs.some((mac) => known.has(mac));
+  const subject = { guest, observation, record: state.containers[guest.name] };
+  return identifiersOf(subject).macs.length > 0 && whyLeftAlone(subject, old) === null;
 }
 
 /** The current copy's status, as its node reports it; null: unknown. */

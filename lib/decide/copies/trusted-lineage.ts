@@ -4,12 +4,18 @@
  * keeps its original's MAC addresses, and takes a vmid from the entry's list. Pure.
  */
 import { guestLabel, type GuestKind } from '../../model/cluster/guest-kind.ts';
-import { detailOfCopy, detailsAt, lineagesAt } from '../../model/cluster/guest-lookup.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import type { GuestState } from '../../model/state/state.ts';
 import { lineageMatchesGuest, type Lineage } from '../../model/copies/lineage.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
-import { mayHaveVmid } from './clusters-and-vmids.ts';
+import { isSameVmid, mayHaveVmid } from './clusters-and-vmids.ts';
+import {
+  identifiersOf,
+  identifyGuest,
+  matchesIdentifiers,
+  recordedMismatch,
+  type Subject,
+} from './identity.ts';
 
 export interface LineageClaim {
   readonly cluster: string;
@@ -19,7 +25,7 @@ export interface LineageClaim {
   readonly line: Lineage;
 }
 
-type Cached = Pick<GuestState, 'current' | 'attempt' | 'identity'>;
+type Cached = Subject['record'];
 
 /**
  * Returns the trusted lines, and a sentence for each line that matches its location but is not trusted. `cached`: the
@@ -37,7 +43,10 @@ export function lineageClaims(
     for (const { node, vmid, line, type } of lineages) {
       if (line.container !== guest.name || !lineageMatchesGuest(line, { cluster, node, vmid })) continue;
       const claim = { cluster, node, vmid, type, line };
-      const doubt = all ? null : whyUntrusted(claim, guest, observation, cached);
+      const subject = { guest, observation, record: cached };
+      const isDismissed = recordedMismatch(cached, claim)?.isDismissed === true;
+      if (isDismissed && identifyGuest(subject, claim, true) === 'unrelated') continue;
+      const doubt = all ? null : whyUntrusted(claim, subject);
       if (doubt === null) believed.push(claim);
       else
         doubts.push(
@@ -48,45 +57,21 @@ export function lineageClaims(
 }
 
 /** Why a guest cannot be the copy that its notes claim, with the fix; null: it can. */
-function whyUntrusted(
-  claim: LineageClaim,
-  guest: ProtectedGuest,
-  observation: Observation,
-  cached: Cached | undefined,
-): string | null {
+function whyUntrusted(claim: LineageClaim, subject: Subject): string | null {
+  const { guest, observation, record } = subject;
   const { cluster, vmid, line } = claim;
-  // ProxWarden created this copy, or it has taken over; an operator may have changed its interfaces since.
-  const isRecorded = [cached?.current, cached?.attempt].some(
-    (known) =>
-      known != null && known.epoch === line.epoch && known.cluster === cluster && known.vmid === vmid,
+  // A recorded copy stays on record, and needs proof, even if an operator has changed its interfaces since.
+  const isRecorded = [record?.current, record?.attempt, ...(record?.known?.copies ?? [])].some(
+    (known) => known != null && known.epoch === line.epoch && isSameVmid(known, claim),
   );
-  if (isRecorded) return null;
-  const macs = detailOfCopy(observation, claim)?.macs;
-  const known = macsOfCopies(guest, observation, cached);
-  if (macs !== undefined && macs.length > 0 && known.size > 0)
-    return macs.some((mac) => known.has(mac))
+  if (isRecorded || (isSameVmid(guest, claim) && line.epoch < (record?.current?.epoch ?? 0))) return null;
+  const detail = detailOfCopy(observation, claim);
+  const known = identifiersOf(subject);
+  if (detail !== undefined && detail.macs.length > 0 && known.macs.length > 0)
+    return matchesIdentifiers(detail, known)
       ? null
-      : `its MAC is ${macs.join(', ')} while ${guest.name} has ${[...known].join(', ')}; remove the lineage line from its notes, or add its MAC to macs: in the inventory`;
+      : `its MAC is ${detail.macs.join(', ')} while ${guest.name} has ${known.macs.join(', ')}; remove the lineage line from its notes, or add its MAC to macs: in the inventory`;
   return mayHaveVmid(guest, cluster, vmid)
     ? null
     : `${vmid} is not in failover.vmids, and no MAC address identifies it; remove the lineage line from its notes, or add the MAC of ${guest.name} to macs: in the inventory`;
-}
-
-/**
- * The MAC addresses that a guest's copies can have, from the inventory, the state, and the occupant of its own vmid.
- * Empty: unknown. (For its backups, see `knownMacs`.)
- */
-export function macsOfCopies(
-  { macs, cluster: home, vmid, name }: ProtectedGuest,
-  observation: Observation,
-  cached: Cached | undefined,
-): ReadonlySet<string> {
-  const view = observation.clusters[home];
-  const original =
-    view &&
-    detailsAt(view, vmid).find(({ node }) => {
-      const line = lineagesAt(view, vmid).find((l) => l.node === node)?.line;
-      return line === undefined || line.container === name;
-    });
-  return new Set([...macs, ...(cached?.identity?.macs ?? []), ...(original?.macs ?? [])]);
 }

@@ -259,6 +259,7 @@ export class Guests {
         node: copy.node,
         hostname: copy.hostname,
         mac: identityOf(copy),
+        ...(copy.linkDown ? { linkDown: true } : {}),
         services: (copy.disk?.content.services ?? []).map((service) => ({
           ...service,
           up: up && upForMs >= (service.startSeconds ?? 0) * 1000,

@@ -11,6 +11,7 @@ const Place = z.object({ cluster: z.string(), vmid: z.number().int() });
 /** A guest on one of the protected guest's vmids that does not match it. */
 export const Mismatch = Place.extend({
   macs: z.array(z.string()),
+  readAt: z.number(),
   /** It is a recorded copy whose identifiers were changed; absent: it is another guest. */
   isAltered: z.literal(true).optional(),
   /** An operator has adopted another guest since, so this one no longer counts as a copy. */

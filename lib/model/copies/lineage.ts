@@ -50,6 +50,8 @@ export const Lineage = z.object({
    * again.
    */
   kept: z.literal('yes').optional(),
+  /** An operator has adopted this guest, so it may have any vmid. The value is the guest's vmid in the inventory. */
+  adopted: z.number().int().optional(),
 });
 export type Lineage = z.infer<typeof Lineage>;
 
@@ -94,6 +96,7 @@ const FIELDS = [
   'home',
   'next',
   'kept',
+  'adopted',
 ] as const;
 
 /** Writes the line: `proxwarden-lineage: container=dns cluster=home …`. */
@@ -116,6 +119,7 @@ export function parseLineage(description: string): Lineage | null {
     ...(values.has('was')
       ? { was: Number(values.get('was')), wasSince: Number(values.get('wasSince')) }
       : {}),
+    ...(values.has('adopted') ? { adopted: Number(values.get('adopted')) } : {}),
   });
   return parsed.success ? parsed.data : null;
 }

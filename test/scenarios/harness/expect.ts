@@ -140,6 +140,24 @@ const checks: readonly (readonly [RegExp, Check])[] = [
     (s, place, result) => assert.equal(s.state().pairChecks?.[place ?? '']?.witness.result, result),
   ],
   [/^plug (\S+) (on|off)$/, (s, node = '', power) => assert.equal(s.labs.of(node).plug(node), power)],
+  [
+    /^(\d+) mails of \/(.+)\/$/,
+    ({ mails }, n, pattern = '') =>
+      assert.equal(mails.filter(({ text }) => new RegExp(pattern).test(text)).length, Number(n)),
+  ],
+  [
+    /^restored BACKUP\((\d+),(\d+)\)$/,
+    (s, vmid, n) =>
+      assert.equal(
+        / (?:ostemplate|archive)=(\S+)/.exec(callsOf(s, ' (ostemplate|archive)=').at(-1) ?? '')?.[1],
+        s.backup(Number(vmid), Number(n)),
+      ),
+  ],
+  [
+    /^notes of guest (\d+) \/(.+)\/$/,
+    async (s, vmid = '', pattern = '') =>
+      assert.match(Notes.parse(await configOf(s, vmid)).data.description, new RegExp(pattern, 's')),
+  ],
   [/^no mail$/, ({ mails }) => assert.deepEqual(mails, [])],
   [/^said \/(.+)\/$/, (s, pattern) => assert.match(s.log.recent(), new RegExp(pattern ?? ''))],
   [/^not said \/(.+)\/$/, (s, pattern) => assert.doesNotMatch(s.log.recent(), new RegExp(pattern ?? ''))],
@@ -237,6 +255,8 @@ async function rootDiskOf(stage: Stage, which = ''): Promise<string> {
   const { rootfs, scsi0 } = Disks.parse(await configOf(stage, which)).data;
   return rootfs ?? scsi0 ?? '';
 }
+
+const Notes = z.object({ data: z.object({ description: z.string().default('') }) });
 
 function callsOf({ labs }: Stage, pattern = ''): string[] {
   return labs.calls.filter((call) => new RegExp(pattern).test(call));

@@ -96,11 +96,11 @@ export class Labs implements Shared {
   }
 
   running(): RunningCopy[] {
-    return this.all.flatMap((lab) => [...lab.running()]);
+    return this.all.flatMap((lab) => lab.running().map(withOwnName));
   }
 
   containers(): LabStatus['containers'][number][] {
-    return this.all.flatMap((lab) => [...lab.status().containers]);
+    return this.all.flatMap((lab) => lab.status().containers.map(withOwnName));
   }
 
   backups(): LabStatus['backups'][number][] {
@@ -119,4 +119,13 @@ export class Labs implements Shared {
     const lab = node === undefined ? this.all.find(has) : this.of(node);
     return { lab: lab ?? this.main, vmid };
   }
+}
+
+/** What the owner appends to a guest's name. The harness keeps knowing the guest by the name that it had. */
+export const RENAMED = '.example.org';
+
+function withOwnName<T extends { readonly hostname: string }>(guest: T): T {
+  return guest.hostname.endsWith(RENAMED)
+    ? { ...guest, hostname: guest.hostname.slice(0, -RENAMED.length) }
+    : guest;
 }

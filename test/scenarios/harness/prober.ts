@@ -117,7 +117,9 @@ function meet(spec: ProbeSpec, labs: readonly LabControl[], network: Network, fr
     .flatMap((lab) =>
       lab
         .running()
-        .filter((runningCopy) => runningCopy.services.some((service) => service.host === host))
+        .filter(
+          ({ linkDown, services }) => linkDown !== true && services.some((service) => service.host === host),
+        )
         .map((runningCopy) => ({ ...runningCopy, lab })),
     )
     .find(({ lab, node: on }) => isUp(lab, on));

@@ -10,6 +10,7 @@ import type { Operation } from '../../../lib/model/operation.ts';
 import { hasAsked, isJournalled, taskOf, underWay, unlistedTransition } from './journals.ts';
 import type { Labs } from './labs.ts';
 import { OutdatedBoots } from './outdated-boot.ts';
+import { OwnerRules } from './owner-rules.ts';
 import type { Network } from './prober.ts';
 import type { Runner } from './runner.ts';
 import { SECRET } from './world.ts';
@@ -27,6 +28,7 @@ export class Rules {
   /** A thin pool may run full, because the scenario takes away the means to prevent it. */
   harmExpected = false;
   readonly outdatedBoots = new OutdatedBoots();
+  readonly owner: OwnerRules;
   readonly #labs: Labs;
   readonly #network: Network;
   readonly #clock: Clock;
@@ -48,6 +50,7 @@ export class Rules {
     stateOf: (runner: Runner) => string,
   ) {
     this.#labs = labs;
+    this.owner = new OwnerRules(labs);
     this.#network = network;
     this.#clock = clock;
     this.#stateOf = stateOf;
@@ -83,6 +86,9 @@ export class Rules {
     // These calls change nothing, though Proxmox VE takes them as a POST. Only test copies are asked to run programs.
     if (/\/agent\/ping$|\/qemu\/999\d{6}\/agent\/exec$/.test(call)) return;
     const form = new URLSearchParams(request.body);
+    const isReconcile = () => this.#journals(runner).every(({ kind }) => kind === 'reconcile');
+    const breach = this.owner.breach(call, form, { now, isReconcile });
+    if (breach !== null) this.#break(`14: ${breach}`);
     const at = this.#labs.nodes().find((n) => n.name === node);
     const [, owner = '', vmid] = /^DELETE .*\/nodes\/([^/]+)\/(?:lxc|qemu)\/(\d+)/.exec(call) ?? [];
     if (vmid !== undefined && this.#isOld(runner, Number(vmid)))
@@ -193,7 +199,7 @@ export class Rules {
   check(log: string): void {
     const violations = this.#labs.all
       .flatMap((lab) => lab.violations)
-      .filter((violation) => !this.outdatedBoots.accepts(violation));
+      .filter((violation) => !this.outdatedBoots.accepts(violation) && !this.owner.excuses(violation));
     for (const { text } of this.twoExpected ? [] : violations) this.#break(`1: ${text}`);
     for (const one of this.harmExpected ? [] : this.#labs.all.flatMap((lab) => lab.storages.harmed))
       this.#break(`11: ${placeOf(one)} is damaged, because ${one.storage} ran full`);

@@ -26,6 +26,7 @@ import {
 } from './cluster-steps.ts';
 import { expectation } from './expect.ts';
 import { migrate, migrationOf } from './migration.ts';
+import { ownerActs } from './owner.ts';
 import { crashOf, deathOfSave, hangOf, saveOf, startOf, stopOf, wordOf } from './people.ts';
 import type { Answer } from './prober.ts';
 import type { Stage } from './stage.ts';
@@ -143,6 +144,7 @@ const sentences: readonly Sentence[] = [
   { pattern: /^save of (\S+) by a job$/, act: saveOf },
   { pattern: /^death of the save of (\S+)$/, act: deathOfSave },
   { pattern: /^hang of (\S+)$/, act: hangOf },
+  { pattern: /^the owner (.+) copy (\d) of (\S+)$/, act: ownerActs, shown: true },
   { pattern: /^word that (\S+) is off$/, act: wordOf },
   { pattern: /^back up (\d+) on (\S+)$/, act: backUp },
   {

@@ -139,3 +139,7 @@
 'failover: test archive': failback-archive-fails
 'failover: delete test copy': failback-archive-fails
 'failover: release archive': failback-archive-fails
+'cleanup: release nas:backup/vzdump-lxc-*-*_*_*-*_*_*.tar.zst': failback-original-vmid
+'reconcile: record identity': network-card-replaced
+'reconcile: write lineage': notes-replaced
+'reconcile: take over': restored-under-another-vmid

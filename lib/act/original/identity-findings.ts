@@ -1,0 +1,148 @@
+/** Follows what an operator has done to a guest: replaced its notes, started an old copy, or reused its vmid. */
+import { copiesOf, copyOfClaim, type Copies } from '../../decide/copies/find-copies.ts';
+import { identifyGuest, whyLeftAlone, type Subject } from '../../decide/copies/identity.ts';
+import { missingLine } from '../../decide/copies/lineage-repair.ts';
+import { copyName } from '../../decide/copies/names.ts';
+import { listedPlace } from '../../decide/copies/recorded-copies.ts';
+import { isSameVmid } from '../../decide/copies/clusters-and-vmids.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
+import { composeDescription, withoutLineage, type Lineage } from '../../model/copies/lineage.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { StepNote } from '../../model/step-note.ts';
+import { BlockedError } from '../../util/errors.ts';
+import { copyTags } from '../copy/notes.ts';
+import { observeGuestFresh } from '../operation/observe-fresh.ts';
+import { setConfig, setTags } from '../operation/read-back.ts';
+import { runReconcileOperation } from '../operation/reconcile-operation.ts';
+import { quorateApi, type OperationContext } from '../operation/steps.ts';
+import type { ReconcileFinding } from './finding.ts';
+import { leftoverBlockFinding } from './leftovers.ts';
+
+type Seen = Subject & { readonly observation: Observation };
+
+export function identityFindings(subject: Seen, copies: Copies): ReconcileFinding[] {
+  const found = [
+    rivalFinding(subject, copies),
+    lineageFinding(subject, copies),
+    ...foreignBlockFindings(subject, copies),
+  ];
+  return found.filter((finding) => finding !== null);
+}
+
+/** The stopped current copy must not start with its node while its rival runs. */
+function rivalFinding(subject: Seen, { current, rival }: Copies): ReconcileFinding | null {
+  const { guest, observation } = subject;
+  if (current === null || rival?.isCertain !== true || whyLeftAlone(subject, current) !== null) return null;
+  const detail = detailOfCopy(observation, current);
+  if (detail?.onboot !== true || detail.lock !== null) return null;
+  const key = copyName(current, guest.cluster);
+  return {
+    container: guest.name,
+    text: `${key} is stopped, and ${copyName(rival.copy, guest.cluster)} was started manually; planned action: set onboot=0 on ${guestLabel(current)}`,
+    neverTwo: true,
+    act: (context) =>
+      runReconcileOperation(context, guest, `set onboot=0 on ${key}`, () => [
+        { name: 'onboot off', run: (c) => withholdOnboot(c, current) },
+      ]),
+  };
+}
+
+/** Sets onboot=0 on the current copy. Whichever copy is current and running later gets onboot=1 back. */
+export async function withholdOnboot(context: OperationContext, current: Copy): Promise<string> {
+  const api = await quorateApi(context, current.cluster);
+  await context.state.update(({ containers }) => {
+    const record = containers[context.guest.name];
+    if (record !== undefined) record.onbootOwed = true;
+  });
+  await setConfig(context, api, current, { onboot: false });
+  return `${guestLabel(current)} on ${current.node} has onboot=0`;
+}
+
+function lineageFinding(subject: Seen, copies: Copies): ReconcileFinding | null {
+  const { guest, observation } = subject;
+  const line = missingLine(subject, copies, { operation: '', at: Math.round(observation.at) });
+  const detail = line === null ? undefined : detailOfCopy(observation, line);
+  if (line === null || detail === undefined) return null;
+  const key = copyName(detail);
+  const what = `the notes of ${key} have no valid lineage line`;
+  if (notesWith(line, detail) === null)
+    return { container: guest.name, text: `${what}, and are too long to add it; shorten them`, act: null };
+  return {
+    container: guest.name,
+    text: `${what}; planned action: write it again`,
+    act: (context) =>
+      runReconcileOperation(context, guest, `write the lineage line of ${key} again`, () => [
+        { name: 'write lineage', run: repairLine },
+      ]),
+  };
+}
+
+/** Reads the facts again before it writes. */
+async function repairLine(context: OperationContext): Promise<StepNote> {
+  const { guest, op, runtime, state } = context;
+  const observation = await observeGuestFresh(context, guest, { services: false, backups: false });
+  const record = state.read().containers[guest.name];
+  const copies = copiesOf(guest, observation, record);
+  const fresh = { operation: op.id, at: Math.round(runtime.clock.now()) };
+  const line = missingLine({ guest, observation, record }, copies, fresh);
+  const detail = line === null ? undefined : detailOfCopy(observation, line);
+  const isUnread = copies.superseded.some((old) => detailOfCopy(observation, old) === undefined);
+  if (line === null || detail === undefined || isUnread)
+    return { note: 'left for a later run', result: 'skipped' };
+  await makeCurrent(context, line, detail);
+  return `${copyName(detail)} is generation ${line.epoch} of ${guest.name}`;
+}
+
+/** The notes with this line above the operator's text; null: both do not fit. */
+export function notesWith(line: Lineage, { description }: GuestDetail): string | null {
+  const notes = composeDescription({
+    sentence: `this is the current copy of ${line.container}.`,
+    line,
+    previous: description,
+  });
+  return notes.endsWith(withoutLineage(description)) ? notes : null;
+}
+
+/** Writes the line that makes a guest the current copy, unless its config has changed since `detail`, and records it. */
+export async function makeCurrent(
+  context: OperationContext,
+  line: Lineage,
+  detail: GuestDetail,
+): Promise<Copy> {
+  const api = await quorateApi(context, line.cluster);
+  const description = notesWith(line, detail);
+  if (description === null)
+    throw new BlockedError(
+      `the notes of ${copyName(detail)} are too long to add the lineage line; shorten them`,
+    );
+  await setConfig(context, api, detail, {
+    description,
+    ...(detail.digest === undefined ? {} : { digest: detail.digest }),
+  });
+  const copy = copyOfClaim({ ...line, type: detail.type, line });
+  await context.state.update(({ containers }) => {
+    const record = containers[context.guest.name];
+    if (record !== undefined) Object.assign(record, { current: copy, running: {}, resting: {} });
+  });
+  await setTags(context, api, detail, copyTags(detail.tags));
+  return copy;
+}
+
+/**
+ * An autostart block that was set while a guest could not be read, and that guest has turned out not to match. An
+ * altered copy keeps its block until it has onboot=0.
+ */
+function foreignBlockFindings(subject: Seen, { current, altered = [] }: Copies): (ReconcileFinding | null)[] {
+  const { guest, observation } = subject;
+  if (current === null) return [];
+  const home = isSameVmid(current, guest) ? null : listedPlace(subject, { ...guest, type: current.type });
+  const detail = home === null ? undefined : detailOfCopy(observation, home);
+  const isUnrelated =
+    home !== null && detail !== undefined && identifyGuest(subject, home, true) === 'unrelated';
+  return [
+    ...(isUnrelated ? [{ ...current, ...home, type: detail.type }] : []),
+    ...altered.filter((old) => detailOfCopy(observation, old)?.onboot === false),
+  ].map((other) => leftoverBlockFinding(guest, other, observation, `not a copy of ${guest.name}`));
+}

@@ -1,0 +1,157 @@
+/** Decides what it takes to make a guest that an operator names the current copy, or why that is refused. Pure. */
+import { guestLabel, isSameKind, guestCommand } from '../../model/cluster/guest-kind.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import { hasDrillLine } from '../../model/copies/drill.ts';
+import type { KnownGuest } from '../../model/copies/known-guest.ts';
+import { lineageMatchesGuest, parseLineage, type Lineage } from '../../model/copies/lineage.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import { isSameLocation, isSameVmid, isVmidOfGuest } from './clusters-and-vmids.ts';
+import { allCopies, type Copies } from './find-copies.ts';
+import { isHalfRestored } from './half-restored.ts';
+import { identifiersOf, identifyGuest, recordedMismatch, type Place, type Subject } from './identity.ts';
+import { copyKey, copyName } from './names.ts';
+import { lowestEpochOf } from './next-copy.ts';
+import { lineOf, rememberGuest } from './recorded-copies.ts';
+
+export interface AdoptionInput extends Subject {
+  readonly inventory: Pick<Inventory, 'guests'>;
+  readonly observation: Observation;
+  readonly copies: Copies;
+  /** The guest to adopt, with its own kind. */
+  readonly place: Place;
+}
+
+/** Why the guest cannot be adopted, and what to do; null: it can. */
+export function adoptionObstacle(
+  input: AdoptionInput,
+): { readonly why: string; readonly hint?: string } | null {
+  const { guest, inventory, observation, copies, place, record } = input;
+  const what = copyName(place, guest.cluster);
+  const detail = detailOfCopy(observation, place);
+  const line = detail === undefined ? null : parseLineage(detail.description);
+  const others = allCopies(copies).filter((copy) => !isSameVmid(copy, place));
+  const owner =
+    line !== null && lineageMatchesGuest(line, place)
+      ? line.container
+      : Object.values(inventory.guests).find(
+          (entry) => entry.cluster === place.cluster && isVmidOfGuest(entry, place.cluster, place.vmid),
+        )?.name;
+  if (owner !== undefined && owner !== guest.name) return { why: `${what} belongs to ${owner}` };
+  if (detail === undefined && needsLine(input))
+    return { why: `${what} cannot be read`, hint: `repeat this command when ${place.node} responds` };
+  if (detail !== undefined) {
+    if (detail.standby !== undefined)
+      return {
+        why: `${what} is a standby`,
+        hint: `run \`proxwarden failover ${guest.name}\` to put it in service`,
+      };
+    if (detail.template || hasDrillLine(detail.description))
+      return { why: `${what} is ${detail.template ? 'a template' : 'a test restore'}` };
+    if (isHalfRestored(detail)) return { why: `${what} is not completely restored` };
+    if (detail.lock !== null && needsLine(input))
+      return {
+        why: `${what} is locked (${detail.lock})`,
+        hint: 'repeat this command when its task has ended',
+      };
+    if (detail.macs.length === 0 && guest.macs.length > 0)
+      return {
+        why: `${what} has no network interface`,
+        hint: `remove macs: of ${guest.name} from the inventory`,
+      };
+  }
+  const isOtherKind = !isSameKind(place, copies.current ?? record?.current ?? place);
+  if (isOtherKind && (others.length > 0 || !isSameVmid(place, guest)))
+    return {
+      why: `${what} is not the same kind of guest as ${guest.name}`,
+      hint: 'add it to the inventory under another name',
+    };
+  const [unread] = copies.unread;
+  if (unread !== undefined) return { why: unread, hint: 'repeat this command when that node responds' };
+  const running = others.find(
+    (copy) =>
+      identifyGuest(input, copy, true) === 'copy' && detailOfCopy(observation, copy)?.status === 'running',
+  );
+  return running === undefined
+    ? null
+    : {
+        why: `${copyName(running, guest.cluster)} is another copy of ${guest.name}, and is running`,
+        hint: `run \`${guestCommand(running, 'shutdown')}\` on ${running.node} first, if ${guestLabel(place)} is to replace it`,
+      };
+}
+
+/** Whether the guest needs a new generation. Otherwise it is the current copy already, and only the state changes. */
+export function needsLine({
+  guest,
+  copies: { current, superseded, pending },
+  record,
+  place,
+}: AdoptionInput): boolean {
+  if (current === null || !isSameLocation(current, place)) return true;
+  const isNewOriginal = !isSameKind(current, place) && isSameVmid(place, guest);
+  const rivals = [...superseded, ...pending].some(({ epoch }) => epoch >= current.epoch);
+  return !isNewOriginal && (rivals || current.epoch < (record?.current?.epoch ?? 0));
+}
+
+/** The line of the new generation, which is above every generation that is known to have existed. */
+export function adoptedLine(input: AdoptionInput, fresh: Pick<Lineage, 'operation' | 'at'>): Lineage {
+  const { guest, observation, copies, record, place } = input;
+  const { cluster, node, vmid } = place;
+  const lines = Object.values(observation.clusters).flatMap(({ lineages }) =>
+    lineages.flatMap(({ line }) => (line.container === guest.name ? [line] : [])),
+  );
+  const known = [...(record?.current == null ? [] : [record.current]), ...allCopies(copies), ...copies.kept];
+  const [before] = known.filter((copy) => !isSameVmid(copy, place)).toSorted((a, b) => b.epoch - a.epoch);
+  const epochs = [...known, ...lines].map(({ epoch }) => epoch);
+  const home = record?.known?.line?.home;
+  const was = unchangedCopy(input);
+  return {
+    container: guest.name,
+    cluster,
+    node,
+    vmid,
+    epoch: Math.max(lowestEpochOf(guest, cluster, vmid) ?? 0, ...epochs) + 1,
+    supersedes: before === undefined ? '' : copyKey(before, cluster),
+    source: was?.source ?? '',
+    phase: 'live',
+    ...fresh,
+    ...(was === undefined
+      ? {}
+      : { was: (was.was ?? was).epoch, wasSince: Math.round((was.was ?? was).since) }),
+    ...(home === undefined ? {} : { home }),
+    adopted: guest.vmid,
+  };
+}
+
+/** The copy that the guest was before, unless another copy's backup was restored over it. Its backups remain its own. */
+function unchangedCopy(input: AdoptionInput): Copy | undefined {
+  const copy = allCopies(input.copies).find((other) => isSameLocation(other, input.place));
+  const notes = detailOfCopy(input.observation, input.place)?.description ?? '';
+  return copy !== undefined && (parseLineage(notes) === null || lineOf(input, copy) !== undefined)
+    ? copy
+    : undefined;
+}
+
+/**
+ * The record once the guest is adopted. It has the guest's identifiers beside the earlier ones, and no longer counts
+ * the other partial matches as copies.
+ */
+export function knownAfterAdoption(input: AdoptionInput): KnownGuest {
+  const { observation, copies, record, place } = input;
+  const { rival: _rival, uuid: _uuid, ...known } = rememberGuest(input, copies);
+  const found = detailOfCopy(observation, place) ?? {
+    ...(recordedMismatch(record, place) ?? identifiersOf(input)),
+    uuid: undefined,
+  };
+  const isSameGuest = found.macs.length > 0 && isSameKind(place, copies.current ?? place);
+  const uuid = found.uuid ?? (isSameGuest ? record?.known?.uuid : undefined);
+  return {
+    ...known,
+    macs: [...new Set([...found.macs, ...(isSameGuest ? identifiersOf(input).macs : [])])],
+    ...(uuid === undefined ? {} : { uuid }),
+    mismatches: known.mismatches
+      .filter((other) => !isSameVmid(other, place))
+      .map((other) => ({ ...other, isDismissed: true })),
+  };
+}

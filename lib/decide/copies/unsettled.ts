@@ -1,0 +1,160 @@
+/**
+ * Finds the situations in which only an operator can tell which guest is the protected one. Each is reported with the
+ * command that settles it, and blocks every action on the guest until then. Pure.
+ */
+import { isSameKind } from '../../model/cluster/guest-kind.ts';
+import { detailOfCopy, guestsAt } from '../../model/cluster/guest-lookup.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import { isNodeOnline } from '../../model/cluster/node-online.ts';
+import { isDrillVmid } from '../../model/copies/drill.ts';
+import type { Copy } from '../../model/decision.ts';
+import { formatStamp } from '../../util/units.ts';
+import { clustersOf, isCopyVmid, isSameVmid } from './clusters-and-vmids.ts';
+import {
+  adoptCommand,
+  identifiersOf,
+  identifyGuest,
+  whyLeftAlone,
+  type Place,
+  type Subject,
+} from './identity.ts';
+import { copyName } from './names.ts';
+import { listedPlace } from './recorded-copies.ts';
+
+export interface Unsettled {
+  /** What was found, as a sentence. */
+  readonly text: string;
+  /** The operator's next step, with its command. */
+  readonly next: string;
+}
+
+/** An older copy that an operator has put in service in place of the current one. */
+export interface Rival {
+  readonly copy: Copy;
+  /** False: the node's tasks could not be read, so the next run checks again who has started it. */
+  readonly isCertain: boolean;
+}
+
+/** Whether the current copy is running, or its node is online and does not report otherwise. */
+export function isInService(subject: Subject, current: Copy): boolean {
+  if (identifyGuest(subject, current, true) === 'unrelated') return false;
+  const view = subject.observation.clusters[current.cluster];
+  const detail = detailOfCopy(subject.observation, current);
+  if (detail?.status != null) return detail.status !== 'stopped' || detail.starting !== undefined;
+  return (
+    view !== undefined &&
+    isNodeOnline(view, current.node) &&
+    guestsAt(view, current.vmid).some(({ status }) => status === 'running')
+  );
+}
+
+/** The rival of the current copy. It remains one, even if stopped, until a copy is adopted or the current one runs. */
+export function findRival(subject: Subject, current: Copy, superseded: readonly Copy[]): Rival | null {
+  const { observation, record } = subject;
+  const older = superseded.filter(({ epoch }) => epoch < current.epoch);
+  if (older.length === 0 || isInService(subject, current)) return null;
+  const startedBy = (by: 'operator' | 'unknown'): Copy | undefined =>
+    older.find(
+      (old) =>
+        detailOfCopy(observation, old)?.start?.by === by && identifyGuest(subject, old, true) === 'copy',
+    );
+  const recorded = record?.known?.rival;
+  const copy =
+    startedBy('operator') ?? older.find((old) => recorded !== undefined && isSameVmid(old, recorded));
+  if (copy !== undefined) return { copy, isCertain: true };
+  const unsure = detailOfCopy(observation, current)?.status === 'stopped' ? startedBy('unknown') : undefined;
+  return unsure === undefined ? null : { copy: unsure, isCertain: false };
+}
+
+/** States which data each of the two copies has. The times are absolute, so that the alert is sent only once. */
+export function rivalProblem({ guest, observation }: Subject, current: Copy, { copy }: Rival): Unsettled {
+  const [old, newer] = [copyName(copy, guest.cluster), copyName(current, guest.cluster)];
+  const detail = detailOfCopy(observation, current);
+  const startedAt = detailOfCopy(observation, copy)?.start?.at;
+  const stoppedAt = detail?.status === 'stopped' ? detail.lastTask?.endedAt : undefined;
+  const time = (at: number): string => formatStamp(at).slice(0, -3);
+  const until = stoppedAt === undefined || stoppedAt < current.since ? '' : ` until ${time(stoppedAt)}`;
+  const overlap =
+    startedAt !== undefined && stoppedAt !== undefined && startedAt < stoppedAt
+      ? `. Both copies ran from ${time(startedAt)} to ${time(stoppedAt)} (split-brain)`
+      : '';
+  const state = detail?.status === 'stopped' ? 'is stopped' : 'is not known to be running';
+  return {
+    text: `the old copy ${old} was started manually, and the current copy ${newer} ${state}${overlap}. Only ${newer} has the data written from ${time(current.since)}${until}. ${old} has the data from before it was replaced, and what was written since ${startedAt === undefined ? 'its start' : time(startedAt)}. ${guest.name} is not protected until one of them is the current copy again`,
+    next: `to keep ${old}, run ${adoptCommand(guest, copy)}; otherwise stop it and start ${newer}`,
+  };
+}
+
+/** The current copy's vmid has a guest that does not match it; null: it matches, or can't be read. */
+export function mismatchProblem(subject: Subject, current: Copy): Unsettled | null {
+  const identity = identifyGuest(subject, current, true);
+  if (identity !== 'altered' && identity !== 'unrelated') return null;
+  const { guest } = subject;
+  return {
+    text: `${whyLeftAlone(subject, current) ?? ''}, so that guest is left alone and ${guest.name} is not protected`,
+    next: `if that guest is ${guest.name}, run ${adoptCommand(guest, current)}`,
+  };
+}
+
+/** An old copy with other identifiers is never stopped, so no other copy can start while it runs or has onboot=1. */
+export function alteredCopyProblem(subject: Subject, current: Copy, old: Copy): Unsettled | null {
+  const { guest, observation } = subject;
+  const detail = detailOfCopy(observation, old);
+  if (detail === undefined || (detail.status !== 'running' && !detail.onboot)) return null;
+  if (identifyGuest(subject, old, true) !== 'altered') return null;
+  return {
+    text: `the old copy ${whyLeftAlone(subject, old) ?? ''}, so it is left alone; it ${detail.status === 'running' ? 'is running' : 'has onboot=1'}, which blocks a failover of ${guest.name}`,
+    next: `stop it and set onboot=0, or run ${adoptCommand(guest, current)} if it is a separate guest now`,
+  };
+}
+
+/**
+ * Whether another guest may have taken the protected guest's place. `any`: the current copy is missing. `running`: it
+ * is stopped, but its service responds. Null: there is no sign of that.
+ */
+export function successorsToSeek(
+  subject: Subject & { readonly observation: Pick<Observation, 'probes'> },
+  current: Copy | null,
+): 'any' | 'running' | null {
+  const { guest, observation, record } = subject;
+  if (current === null || current.epoch < (record?.current?.epoch ?? 0))
+    return record?.current == null ? null : 'any';
+  if (identifyGuest(subject, current, true) === 'unrelated') return 'any';
+  const responds = observation.probes[guest.name]?.some(({ ok }) => ok) === true;
+  return responds && detailOfCopy(observation, current)?.status === 'stopped' ? 'running' : null;
+}
+
+/** A guest on another vmid that has the identifiers of the protected guest, and may have taken its place. */
+export function successorProblem(
+  subject: Parameters<typeof successorsToSeek>[0],
+  current: Copy | null,
+  found: readonly Copy[],
+): Unsettled | null {
+  const { guest, observation, record } = subject;
+  const wanted = successorsToSeek(subject, current);
+  if (wanted === null || identifiersOf(subject).macs.length === 0) return null;
+  const was = (wanted === 'any' ? record?.current : null) ?? current;
+  if (was === null) return null;
+  const [successor] = clustersOf(guest, record)
+    .flatMap((cluster) =>
+      (observation.clusters[cluster]?.details ?? []).map((detail) => ({ ...detail, cluster })),
+    )
+    .filter(
+      (other) =>
+        (wanted === 'any' || other.status === 'running') &&
+        isSameKind(other, was) &&
+        !isDrillVmid(other.vmid) &&
+        listedPlace(subject, other) !== null &&
+        // Guests on these vmids are reported as possible copies.
+        !isCopyVmid(guest, other.cluster, other.vmid) &&
+        !found.some((copy) => isSameVmid(copy, other)) &&
+        identifyGuest(subject, other satisfies Place, false) === 'lookalike',
+    )
+    .toSorted((a, b) => Number(b.status === 'running') - Number(a.status === 'running') || a.vmid - b.vmid);
+  if (successor === undefined) return null;
+  const name = copyName(successor, guest.cluster);
+  return {
+    text: `${copyName(was, guest.cluster)} ${wanted === 'any' ? 'no longer exists' : 'is stopped'}, and ${name} has the MAC address of ${guest.name} but is not one of its copies, so ${guest.name} is not protected`,
+    next: `if ${name} is ${guest.name}, run ${adoptCommand(guest, successor)}`,
+  };
+}

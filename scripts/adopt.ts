@@ -1,0 +1,18 @@
+import { defineCommand } from '../lib/cli/command.ts';
+import { commonFlags, dryRunFlag } from '../lib/cli/arguments/options.ts';
+import { runAdopt } from '../lib/cli/commands/adopt.ts';
+
+export const adopt = defineCommand({
+  flags: (y) =>
+    dryRunFlag(commonFlags(y))
+      .positional('name', { type: 'string', demandOption: true, describe: 'the guest in the inventory' })
+      .positional('vmid', { type: 'string', demandOption: true, describe: 'the vmid that is this guest now' })
+      .option('cluster', {
+        type: 'string',
+        requiresArg: true,
+        describe: "the cluster or stand-alone node of that vmid, if it is not the guest's own",
+      })
+      .example('$0 adopt dns 101', 'after you have replaced its network card, or gone back to the original')
+      .epilogue('Nothing is started, stopped or deleted. The other copies are kept stopped from then on.'),
+  run: (args, invocation) => runAdopt(args, invocation),
+});

@@ -1,0 +1,45 @@
+- cron
+- kill pve1
+- cron 4
+- plug pve1 on
+- revive pve1
+- wait 90s
+- cron 2
+- stop 1000101 by hand
+- start 101 by hand
+- cron 3
+- expect running web on pve1
+- expect onboot 1000101 off
+- expect mail /Only CT 1000101 on pve2 has the data.*proxwarden adopt web 101/
+- expect 1 mails of /proxwarden adopt/
+- run failback web
+- expect exit 4
+- stop 101 by hand
+- start 1000101 by hand
+- cron 2
+- expect exit 0
+- expect onboot 1000101 on
+# This time the original is started first.
+- two copies may run
+- start 101 by hand
+- wait 10s
+- stop 1000101 by hand
+- cron
+- expect running web on pve1
+- expect mail /Both copies ran/
+- run adopt web 1000101
+- expect exit 4
+- run adopt web 101 --dry-run
+- expect onboot 101 off
+- run adopt web 101
+- expect exit 0
+- expect onboot 101 on
+- expect onboot 1000101 off
+- cron 2
+- expect exit 0
+- wipe state
+- cron
+- kill pve1
+- cron 4
+- expect running web on pve2
+- expect restored BACKUP(101,1)

@@ -1,0 +1,63 @@
+/** Invariant 14, as far as single calls can show it, and what the owner has done in Proxmox VE that bears on the others. */
+import type { Violation } from '../../../lib/lab/types.ts';
+import type { Labs } from './labs.ts';
+
+/** ProxWarden acts on reads that are some seconds old, so it cannot know of anything more recent. */
+const UNSEEN_MS = 30_000;
+
+export class OwnerRules {
+  /** The vmids of the owner's own guests: new ones, clones and test restores. */
+  readonly foreign = new Set<number>();
+  /** The vmids that the owner has deleted, and with them their permissions. */
+  readonly deleted = new Set<number>();
+  /** By vmid: when the owner last started that copy, or set its onboot. */
+  readonly #enabledAt = new Map<number, number>();
+  readonly #labs: Labs;
+
+  constructor(labs: Labs) {
+    this.#labs = labs;
+  }
+
+  enabled(vmid: number, at: number): void {
+    this.#enabledAt.set(vmid, at);
+  }
+
+  /** Whether two copies ran because of the owner, and not because ProxWarden started one beside the owner's. */
+  excuses({ at, text }: Violation): boolean {
+    const times = [...this.#enabledAt].flatMap(([vmid, since]) =>
+      text.includes(` ${vmid} on `) ? [since] : [],
+    );
+    const starts = this.#labs.all
+      .flatMap(({ events }) => events)
+      .filter((e) => e.at === at && / started /.test(e.text));
+    const isOurs = starts.some((event) => event.text.includes('proxwarden'));
+    return times.some((since) => !isOurs || Math.abs(at - since) < UNSEEN_MS);
+  }
+
+  /** How a writing call of ProxWarden breaks the invariant; null: it does not. `isReconcile`: it moves or restarts nothing. */
+  breach(
+    call: string,
+    form: URLSearchParams,
+    { now, isReconcile }: { now: number; isReconcile: () => boolean },
+  ): string | null {
+    const [, path] = /\/(?:lxc|qemu)\/(\d+)/.exec(call) ?? [];
+    const isCreation = /\/(lxc|qemu)$/.test(call) && form.get('force') !== '1';
+    const vmid = Number(path ?? (isCreation ? null : form.get('vmid')) ?? form.get('sid')?.split(':')[1]);
+    if (this.foreign.has(vmid)) return `${call} acts on guest ${vmid}, which ProxWarden does not protect`;
+    if (!/\/status\/(stop|shutdown)$/.test(call) || !isReconcile()) return null;
+    const running = this.#labs.running();
+    const copy = running.find((one) => one.vmid === vmid && call.includes(`/nodes/${one.node}/`));
+    if (copy === undefined || running.some((other) => other !== copy && other.hostname === copy.hostname))
+      return null;
+    const { events } = this.#labs.of(copy.node);
+    const start = events.findLast(
+      ({ text }) =>
+        text.startsWith(`${copy.node}: `) && text.includes(` ${vmid} (`) && / started /.test(text),
+    );
+    // The other copy may have failed with its node since the poll.
+    const hasJustFailed = events.some(({ at, text }) => now - at < UNSEEN_MS && text.endsWith('power lost'));
+    return start?.text.endsWith('started by hand') === true && !hasJustFailed
+      ? `${call} stops the only running copy, which an operator started`
+      : null;
+  }
+}

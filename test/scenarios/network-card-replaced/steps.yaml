@@ -1,0 +1,23 @@
+- cron
+- api PUT /nodes/pve1/lxc/101/config net0=name=eth0,bridge=vmbr0,hwaddr=BC:24:11:0F:0F:0F,ip=10.0.0.101/24
+- wait 1h
+- cron 2
+- expect mail /does not have the MAC address of web.*proxwarden adopt web 101/
+- expect 1 mails of /proxwarden adopt/
+- run backup web
+- expect exit 4
+- crash 101
+- cron 4
+- kill pve1
+- cron 2
+- expect no calls
+- run adopt web 101
+- expect exit 0
+- cron 4
+- expect running web on pve2
+- plug pve1 on
+- revive pve1
+- wait 90s
+- cron 2
+- expect exit 0
+- expect onboot 101 off

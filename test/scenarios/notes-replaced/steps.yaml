@@ -1,0 +1,29 @@
+- cron
+- run failover web --planned --to pve2
+- cron
+- api PUT /nodes/pve2/lxc/1000101/config description=ask-before-updates
+- cron
+- expect notes of guest 1000101 /epoch=1 supersedes=pve1%2F101%400 .*whole=yes.*ask-before-updates/
+- run failback web
+- cron
+- run failover web --planned --to pve2
+- run failback web
+- cron
+- stop 101 by hand
+- api POST /nodes/pve1/lxc vmid=101 restore=1 force=1 storage=local ostemplate=BACKUP(101,2)
+- wait 1m
+- start 101 by hand
+- cron
+- expect exit 0
+- expect notes of guest 101 /vmid=101 epoch=4 /
+- kill pve2
+- api PUT /nodes/pve1/lxc/101/config description=ask-before-updates
+- cron 2
+- expect notes of guest 101 /^ask-before-updates\s*$/
+- back up 101 on nas
+- revive pve2
+- wait 20m
+- kill pve1
+- cron 4
+- expect running web on pve2
+- expect restored BACKUP(101,1)

@@ -1,0 +1,20 @@
+- cron
+- run failover web --planned --to pve2
+- run failover web --planned --to pve3
+- cron
+- api PUT /nodes/pve2/lxc/1000101/config description=old onboot=1
+- api PUT /nodes/pve1/lxc/101/config hostname=sandbox net0=name=eth0,bridge=vmbr0,hwaddr=BC:24:11:0F:0F:0F,ip=10.0.0.77/24,link_down=1
+- start 101 by hand
+- wait 1h
+- cron 2
+- expect onboot 1000101 off
+- expect running sandbox on pve1
+- expect mail /proxwarden adopt web 2000101/
+- run failover web --planned --to pve2
+- expect exit 4
+- run adopt web 2000101
+- cron
+- expect exit 0
+- run failover web --planned --to pve2
+- expect running web on pve2
+- expect running sandbox on pve1

@@ -1,0 +1,12 @@
+- cron
+- run failover web --planned --to pve2
+- stop 1000101 by hand
+- cron
+- api PUT /nodes/pve1/lxc/101/config onboot=1
+- reboot pve1
+- wait 3m
+- expect running web on pve1
+- cron
+- expect nothing runs of web
+- expect onboot 101 off
+- expect onboot 1000101 on

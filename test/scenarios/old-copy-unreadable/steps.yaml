@@ -1,0 +1,15 @@
+- cron
+- run failover web --planned --to pve2
+- cron
+- run failover web --planned --to pve3
+- cron
+- two copies may run
+- start 1000101 by hand
+- cut pve2
+- wait 30s
+- plugs silent
+- run failover web --planned --to pve4
+- expect exit 4
+- expect said /cannot fence pve2/
+- expect 0 calls of /lxc.2000101.status.shutdown/
+- expect running web on pve3 pve2

@@ -1,0 +1,20 @@
+- cron
+- run failover web --planned --to pve2
+- cron
+- destroy 101 by hand
+- stop 1000101 by hand
+- api POST /nodes/pve1/lxc vmid=101 restore=1 storage=local ostemplate=BACKUP(1000101,1)
+- wait 2m
+- destroy 1000101 by hand
+- start 101 by hand
+- back up 101 on nas
+- cron
+- expect exit 4
+- run ack web --forget-copy
+- cron
+- expect exit 0
+- expect notes of guest 101 /vmid=101 epoch=2 /
+- kill pve1
+- cron 4
+- expect running web on pve2
+- expect restored BACKUP(101,1)

@@ -1,0 +1,23 @@
+- cron
+- stop 101 by hand
+- api POST /nodes/pve3/lxc vmid=120 restore=1 storage=local ostemplate=BACKUP(101,1)
+- wait 1m
+- start 120 by hand
+- wait 30s
+- cron
+- expect mail /proxwarden adopt web 120/
+- destroy 101 by hand
+- cron
+- expect said /no longer exists.*proxwarden adopt web 120/
+- expect 0 calls of /lxc.120.(config|status.stop)/
+- run adopt web 120
+- expect exit 0
+- run backup web
+- cron
+- expect exit 0
+- kill pve3
+- cron 4
+- expect running web on pve2
+- expect restored BACKUP(120,1)
+- cron
+- expect exit 0

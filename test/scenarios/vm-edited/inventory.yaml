@@ -1,0 +1,19 @@
+cluster: home
+api: $three-nodes
+notify:
+  to:
+    - email:
+        {
+          server: 'smtp://10.0.0.25:25',
+          plaintext: true,
+          from: proxwarden@example.org,
+          to: admin@example.org,
+        }
+canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
+nodes: $plugs
+defaults: $automatic
+containers:
+  home:
+    vmid: 201
+    nodes: [pve2, pve3]
+    checks: [http: 'http://10.0.0.201:8123/']

@@ -1,0 +1,13 @@
+- cron
+- run failover home --planned --to pve2
+- cron
+- api PUT /nodes/pve2/qemu/1000201/config description=ask-before-updates net0=virtio=BC:24:11:0F:0F:0F,bridge=vmbr0
+- cron
+- expect exit 0
+- expect notes of guest 1000201 /epoch=1 .*ask-before-updates/
+- back up 1000201 on nas
+- wait 2m
+- kill pve2
+- cron 5
+- expect running home on pve3
+- expect restored BACKUP(1000201,1)

@@ -1,0 +1,32 @@
+- destroy 150 by hand
+- cron
+- run failover web --planned --to pve2
+- cron
+- destroy 101 by hand
+- cron
+# A test restore has the MAC address of web.
+- api POST /nodes/pve1/lxc vmid=101 ostemplate=BACKUP(101,2) restore=1 storage=local
+- wait 8d
+- back up 1000101 on nas
+- cron
+- expect exit 0
+- run cleanup web --yes web
+- expect onboot 101 on
+- destroy 101 by hand
+- api POST /nodes/pve1/lxc vmid=101 ostemplate=BACKUP(150,1) restore=1 storage=local onboot=1
+- wait 20s
+- start 101 by hand
+- cron 2
+- expect exit 0
+- run cleanup web --yes web
+- kill pve1
+- cron
+- run failover web --planned --to pve3
+- expect exit 0
+- expect plug pve1 on
+- revive pve1
+- wait 90s
+- run failback web
+- expect running web on pve1
+- expect running shop on pve1
+- expect onboot 101 on
