@@ -21,16 +21,18 @@ import { originOf } from '../../decide/target/bridges.ts';
 import { newestOnboot } from '../../decide/backups/onboot.ts';
 import { blockingGate } from '../../decide/gate.ts';
 import { isConfirmedFailover, repeatFailedReads } from '../operation/repeat-reads.ts';
+import { newerBackupDoubt } from '../../decide/backups/storages.ts';
+import { warning, type StepNote } from '../../model/step-note.ts';
 
 /**
  * Repeats the decision on fresh data. Throws CancelledError if the failover is no longer needed, and BlockedError if a
  * gate now fails or the situation has changed since the decision.
  */
-export function preflight(context: OperationContext, action: FailoverAction): Promise<string> {
+export function preflight(context: OperationContext, action: FailoverAction): Promise<StepNote> {
   return repeatFailedReads(context, (c) => decideAgain(c, action));
 }
 
-async function decideAgain(context: OperationContext, action: FailoverAction): Promise<string> {
+async function decideAgain(context: OperationContext, action: FailoverAction): Promise<StepNote> {
   const { op, guest, runtime, state } = context;
   startChecksEarly(context, action);
   const observation = await observeGuestFresh(context, guest, { requestedBackup: action.volid ?? undefined });
@@ -65,6 +67,9 @@ async function decideAgain(context: OperationContext, action: FailoverAction): P
   const changed = actionDifference(decision.action, action, guest.cluster);
   if (changed !== null) throw new BlockedError(`the plan is out of date: ${changed}`);
   op.data.onboot ??= newestOnboot(guest, action.from, observation, state.read().containers[guest.name]);
+  // As a warning, this reaches the notification about the result.
+  const doubt = action.volid === null ? null : newerBackupDoubt(guest, action.from, observation);
+  if (doubt !== null) return warning(doubt);
   return `${action.mode === 'planned' ? 'plan still valid' : 'failure confirmed'} (${decision.verdict.reason})`;
 }
 

@@ -143,3 +143,4 @@
 'reconcile: record identity': network-card-replaced
 'reconcile: write lineage': notes-replaced
 'reconcile: take over': restored-under-another-vmid
+'warning of preflight': storages-job-keeps-lock
