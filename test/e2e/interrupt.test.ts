@@ -178,7 +178,7 @@ describe('an interrupted process', { concurrency: 3 }, () => {
     const tmp = mkdtempSync(join(tmpdir(), 'proxwarden-e2e-demo-'));
     const stopped = await stopAt(
       (meanwhile) => proxwarden(['demo'], { meanwhile, env: { TMPDIR: tmp } }),
-      /Node pve1 loses power/,
+      /pve2 loses power/,
       'SIGINT',
     );
     assert.equal(stopped.code, 1, stopped.stderr);

@@ -6,32 +6,27 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import * as z from 'zod';
 import { examplePorts } from '../../lib/lab/control/example.ts';
+import { wrapLines } from '../../lib/tell/formats/wrap.ts';
 import { freeBase, tcp } from '../lab/sockets.ts';
 import { inProcess } from './in-process.ts';
 import { assertRefused, proxwarden, told, type Ran } from './stage.ts';
 
-test('the demo shows a failover in less than a minute and exits 0', async () => {
-  const ran = await proxwarden(['demo']);
+test('the demo fits two screens, and ends with the guest at home under its own vmid', async () => {
+  const ran = await proxwarden(['demo'], { limitMs: 120_000 });
   assert.equal(ran.code, 0, told(ran));
-  assert.ok(ran.ms < 60_000, `${Math.round(ran.ms)} ms`);
-  const scenes = [...ran.stdout.matchAll(/^── (.+?) ─/gm)].map((match) => match[1]);
-  assert.deepEqual(scenes, [
-    'A healthy Proxmox VE 9.1 cluster: three nodes, four containers and one VM',
-    'Node pve1 loses power. It was running dns, web and homeassistant',
-    'Cron runs check-and-failover; a failover needs three consecutive failures',
-    'The services are up again on other nodes',
-    'pve1 is powered on again, with the originals still on its disk',
-    'Timeline',
-  ]);
-  for (const n of [1, 2, 3])
-    assert.match(ran.stderr, new RegExp(`dns: unhealthy \\(${n} of 3 failures\\): node pve1 is offline`));
-  assert.match(ran.stderr, /dns: CT 101 on pve1 is an old copy/);
-  assert.match(ran.stdout, /^GUEST +DETECTED +DECIDED +RESTORED +VERIFIED +DATA LOSS +MOVED\ndns +\+/m);
-  assert.match(ran.stdout, /^homeassistant .* pve1\/105 → pve[23]\/1000105$/m);
+  // A terminal draws the steps without their timestamps.
+  const text = `${ran.stdout}${ran.stderr}`.replaceAll(
+    /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d db: (?!unhealthy|failover)/gm,
+    '    ',
+  );
+  const rows = wrapLines(text.trimEnd(), 80, true).split('\n');
+  assert.ok(rows.length <= 48, `${rows.length} rows:\n${rows.join('\n')}`);
+  assert.match(ran.stderr, /db: unhealthy \(3 of 3 failures\): node pve2 is offline/);
+  assert.match(ran.stderr, /db: failover done: db is running on pve1 as CT 1000103/);
+  assert.doesNotMatch(ran.stderr, /: wait: | pass {2}|op-\d/);
+  assert.match(ran.stdout, /^failback complete, db is running on pve2 as CT 103;/m);
   assert.match(ran.stdout, /No split-brain: no guest ever ran twice at the same time\./);
-  // The demo doesn't report a wait that only repeats the count above it.
-  assert.doesNotMatch(ran.stderr, /: wait: /);
-  assert.match(ran.stdout, /^5 of 5 guests healthy$/m);
+  assert.ok(ran.ms < 60_000, `${Math.round(ran.ms)} ms`);
 });
 
 test('the lab starts in the background, simulates faults and stops', async (t) => {

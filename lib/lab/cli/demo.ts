@@ -1,4 +1,4 @@
-/** `proxwarden demo`: runs a complete failover in a temporary lab. */
+/** `proxwarden demo`: runs a failover and a failback in a temporary lab. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,17 +10,16 @@ import { programIn } from '../control/greeting.ts';
 import { writeExample } from '../control/inventory.ts';
 import { DEFAULT_TOPOLOGY } from '../control/topology.ts';
 import type { RunningLab } from '../control/control.ts';
-import { openOperations } from '../../state/operations.ts';
-import { table } from '../../tell/formats/tables.ts';
-import { formatDuration } from '../../util/units.ts';
 
-/** How much faster than a real cluster the lab runs here: corosync's 8 s become 2 s, a boot 3 s. */
-const SPEED = 4;
+/** How much faster than a real cluster the lab runs here: corosync's 8 s become 1 s, a boot 1.5 s. */
+const SPEED = 8;
 /**
  * A request to a failed node takes several seconds, and runs more than three intervals apart would not count as
  * consecutive.
  */
 const INTERVAL_SECONDS = 4;
+/** The node that fails, and its only guest. */
+const [NODE, GUEST] = ['pve2', 'db'];
 
 /** `root` is the package directory, which contains the example inventory. */
 export async function runDemo(invocation: Invocation, commands: Commands, root: string): Promise<ExitCode> {
@@ -42,58 +41,33 @@ interface Stage {
   readonly commands: Commands;
 }
 
+/** The story fits two screens of 24 lines. So one guest fails, and only its failover is shown step by step. */
 async function tellStory({ lab }: RunningLab, stage: Stage): Promise<ExitCode> {
   const { io, runtime, signal } = stage.invocation;
   const scene = (text: string): void =>
-    printOut(io, `\n── ${text} ${'─'.repeat(Math.max(0, Math.min(io.columns, 100) - text.length - 4))}`);
-  const run = async (...words: string[]): Promise<ExitCode> => {
-    signal.throwIfAborted();
-    io.out(`$ proxwarden ${words.join(' ')}`);
-    return main(
-      [...words, '--inventory', stage.dir, '--state', stage.state],
-      stage.commands,
-      stage.invocation,
-    );
-  };
-  const expect = (what: string, got: ExitCode, ...wanted: ExitCode[]): void => {
-    if (!wanted.includes(got))
-      throw new FailedError(`the demo failed: ${what} exited with ${got} instead of ${wanted.join(' or ')}`);
-  };
+    printOut(io, `── ${text} ${'─'.repeat(Math.max(0, Math.min(io.columns, 80) - text.length - 4))}`);
+  const run = (line: string, wanted: ExitCode): Promise<void> => runCommand(stage, line, wanted, 'result');
 
-  scene('A healthy Proxmox VE 9.1 cluster: three nodes, four containers and one VM');
-  expect('check-and-failover', await run('check-and-failover'), EXIT.ok);
-  expect('check', await run('check'), EXIT.ok);
+  scene('A simulated cluster: three nodes, four containers and one VM');
+  await run('check-and-failover', EXIT.ok);
 
-  scene('Node pve1 loses power. It was running dns, web and homeassistant');
-  lab.kill('pve1');
-  const killedAt = runtime.clock.now();
-  await runtime.clock.sleep((10_000 / SPEED) | 0, signal);
-
-  scene('Cron runs check-and-failover; a failover needs three consecutive failures');
-  let code: ExitCode = EXIT.ok;
-  for (let n = 1; n <= 3; n += 1) {
-    code = await run('check-and-failover');
-    if (n < 3) {
-      expect(`run ${n}`, code, EXIT.unhealthy);
-      await runtime.clock.sleep(INTERVAL_SECONDS * 600, signal);
-    }
+  scene(`${NODE} loses power. After three failed polls, ${GUEST} is failed over`);
+  lab.kill(NODE);
+  await runtime.clock.sleep(10_000 / SPEED, signal);
+  for (let failures = 1; failures < 3; failures += 1) {
+    await run('check-and-failover', EXIT.unhealthy);
+    await runtime.clock.sleep(INTERVAL_SECONDS * 600, signal);
   }
-  expect('the failover', code, EXIT.ok);
+  await runCommand(stage, 'check-and-failover', EXIT.ok, 'steps');
 
-  scene('The services are up again on other nodes');
-  await runtime.clock.sleep(INTERVAL_SECONDS * 600, signal);
-  expect('check', await run('check'), EXIT.ok);
-
-  scene('pve1 is powered on again, with the originals still on its disk');
-  lab.revive('pve1');
+  scene(`${NODE} is repaired. Its old ${GUEST} stays stopped until the failback`);
+  lab.revive(NODE);
   await waitUntil(stage.invocation, () => lab.status().nodes.every((n) => n.api));
-  await runtime.clock.sleep((14_000 / SPEED) | 0, signal);
-  expect('check-and-failover', await run('check-and-failover'), EXIT.ok);
-  expect('status', await run('status'), EXIT.ok);
+  await runtime.clock.sleep(14_000 / SPEED, signal);
+  await run('check-and-failover', EXIT.ok);
+  await run(`failback ${GUEST} --original-vmid --yes`, EXIT.ok);
 
-  scene('Timeline');
-  io.out(timeline(stage, killedAt));
-  const violations = lab.violations;
+  const { violations } = lab;
   io.out(
     violations.length === 0
       ? '\nNo split-brain: no guest ever ran twice at the same time.'
@@ -104,27 +78,24 @@ async function tellStory({ lab }: RunningLab, stage: Stage): Promise<ExitCode> {
   return violations.length === 0 ? EXIT.ok : EXIT.failed;
 }
 
-function timeline({ state, invocation }: Stage, killedAt: number): string {
-  const { operations } = openOperations(state, { clock: invocation.runtime.clock }).list();
-  const after = (at: number | null | undefined): string =>
-    at == null ? '-' : `+${((at - killedAt) / 1000).toFixed(1)} s`;
-  const rows = operations
-    .filter((op) => op.kind === 'failover')
-    .map((op) => [
-      op.container,
-      after(op.data.detectedAt),
-      after(op.createdAt),
-      after(op.steps.find((s) => s.name.startsWith('restore') && s.status === 'done')?.endedAt),
-      after(op.data.verifiedAt),
-      op.data.backupAt === null ? '-' : formatDuration(killedAt - op.data.backupAt),
-      `${op.action?.from.node ?? '?'}/${op.action?.from.vmid ?? '?'} → ${op.data.target?.node ?? '?'}/${op.data.live?.vmid ?? '?'}`,
-    ]);
-  return table(
-    ['GUEST', 'DETECTED', 'DECIDED', 'RESTORED', 'VERIFIED', 'DATA LOSS', 'MOVED'],
-    rows,
-    invocation.io.columns,
-    ['DECIDED'],
-  );
+/** Throws FailedError if the command exits with another code than `wanted`. Warnings and errors are always shown. */
+async function runCommand(
+  { dir, state, invocation, commands }: Stage,
+  line: string,
+  wanted: ExitCode,
+  shown: 'result' | 'steps',
+): Promise<void> {
+  const { io, signal } = invocation;
+  signal.throwIfAborted();
+  io.out(`$ proxwarden ${line}`);
+  const words = [...line.split(' '), '--inventory', dir, '--state', state];
+  // Without a terminal, a command prints its result instead of drawing the steps.
+  const plain = { ...io, tty: false, out: (text: string) => printOut(io, text) };
+  const code = await (shown === 'steps'
+    ? main(words, commands, invocation)
+    : main([...words, '--log-level', 'warn'], commands, { ...invocation, io: plain }));
+  if (code !== wanted)
+    throw new FailedError(`the demo failed: \`${line}\` exited with ${code} instead of ${wanted}`);
 }
 
 async function waitUntil({ runtime, signal }: Invocation, done: () => boolean): Promise<void> {
