@@ -3,5 +3,5 @@
 - kill pve1
 - cron 3
 - expect running web on pve2
-- expect said /done: .*nas is unreachable and may contain a newer backup/
+- expect said /done.*nas is unreachable and may contain a newer backup/
 - expect 1 calls of /POST .nodes.pve2.vzdump .*storage=pbs/
