@@ -227,6 +227,7 @@ function decideWith(input: GuestCase, standby: ObservedStandby | null): Failover
       from: current,
       target,
       alternatives: alternatives.slice(0, guest.failover.maxAttempts - 1),
+      ...(config?.startup === undefined ? {} : { startup: config.startup }),
       ...(former === undefined ? {} : { former }),
       vmid,
       epoch,

@@ -2,7 +2,7 @@
 import { readdirSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { NotAFileError, readRegularFile } from '../util/read-file.ts';
-import { printable } from '../util/text.ts';
+import { printable, shellWord } from '../util/text.ts';
 import type { InventoryProblem } from './problems.ts';
 
 const MAX_FILES = 200;
@@ -91,7 +91,8 @@ export function findWorldWritable(root: string): { readonly path: string; readon
   const names = trySyscall(() => readdirSync(root)) ?? [];
   for (const path of [root, ...names.filter(isInventoryFile).map((name) => join(root, name))]) {
     const mode = trySyscall(() => statSync(path).mode) ?? 0;
-    if ((mode & 0o002) !== 0) return { path: printable(path), fix: `chmod o-w ${printable(path)}` };
+    if ((mode & 0o002) !== 0)
+      return { path: printable(path), fix: `chmod o-w ${shellWord(printable(path))}` };
   }
   return null;
 }

@@ -2,7 +2,7 @@
 import { InputError } from '../util/errors.ts';
 import { NotAFileError, readRegularFile } from '../util/read-file.ts';
 import { registerSecret } from '../util/redact.ts';
-import { printable } from '../util/text.ts';
+import { printable, shellWord } from '../util/text.ts';
 import { errorCode } from './files.ts';
 import type { SecretRef } from '../model/inventory/references.ts';
 
@@ -61,7 +61,8 @@ function fromFile(path: string): string {
         );
   }
   const { bytes, mode } = file;
-  if ((mode & 0o077) !== 0) throw fail('is accessible to other users', `run \`chmod 600 ${shown}\``);
+  if ((mode & 0o077) !== 0)
+    throw fail('is accessible to other users', `run \`chmod 600 ${shellWord(shown)}\``);
   if (bytes.length > MAX_SECRET_BYTES)
     throw fail('is larger than 4 KiB', 'store only the secret in the file');
   const value = withoutLineEnds(bytes.toString('utf8'));

@@ -35,7 +35,7 @@ export function followOtherLabs(
  * Calls `apply` whenever the host at `address` stops or starts responding. Never calls it for a host outside the lab.
  */
 function follow({ spec, core, nodes, guests }: World, address: string, apply: (up: boolean) => void): void {
-  const node = spec.nodes.find(({ ip }) => ip === address);
+  const node = spec.nodes.find(({ ip, secondIp }) => ip === address || secondIp === address);
   const guest = guestsOf(spec).find(({ services = [] }) => services.some(({ host }) => host === address));
   if (node === undefined && guest === undefined) return;
   const isUp = (): boolean =>

@@ -151,6 +151,8 @@ export interface TokenSpec {
 interface NodeSpec {
   readonly name: string;
   readonly ip: string;
+  /** Its address in a second network, such as one for storage. */
+  readonly secondIp?: string | undefined;
   readonly memoryMiB?: number;
   /** The offset of the node's clock. */
   readonly clockOffsetSeconds?: number;

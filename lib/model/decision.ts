@@ -4,6 +4,7 @@ import type { GateName } from './gate-rules.ts';
 import { GuestKind } from './cluster/guest-kind.ts';
 import type { INTERNAL } from './internal.ts';
 import { SurvivingNode } from './cluster/two-node.ts';
+import { Startup } from './cluster/guest-config.ts';
 
 /** A copy of a guest in a cluster. */
 export const Copy = z.object({
@@ -149,6 +150,7 @@ export const FailoverAction = z.object({
   /** Further targets, tried in order when the first fails. */
   alternatives: z.array(z.object({ cluster: z.string(), node: z.string() })),
   former: FormerDisks.optional(),
+  startup: Startup.optional(),
   vmid: z.number().int(),
   epoch: z.number().int(),
   /** Null: a fresh backup of the online source is created first and used. */

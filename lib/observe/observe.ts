@@ -29,9 +29,9 @@ import { confirmOutdated, suspectOutdated } from './outdated.ts';
 import { withCopy } from './guest-probes.ts';
 import { addOperatorChanges } from './operator-changes.ts';
 import { withPairView } from './pair.ts';
-import { addExclusions } from './exclusions.ts';
 import { prefetchDetails } from './prefetch.ts';
 import { isFresh } from '../decide/proof/evidence.ts';
+import { addBackupFacts } from './backup-facts.ts';
 
 /** If a poll took longer than this (slow checks, plugs, archives), the cluster is read again at its end. */
 const REFRESH_AFTER_MS = 7_500;
@@ -125,7 +125,7 @@ async function observeWith(input: ResolvedInput): Promise<Observation> {
   await confirmOutdated(input, observation, deps);
   await addOperatorChanges(input, observation, deps);
   await addOtherNode(input, observation, deps);
-  addExclusions(observation, state);
+  addBackupFacts(observation, state);
   for (const view of Object.values(observation.clusters)) {
     const standbys = view.details.flatMap(({ standby }) => standby ?? []);
     if (standbys.length > 0) view.standbys = standbys;

@@ -8,7 +8,8 @@ import { parseLineage } from '../model/copies/lineage.ts';
 import type { ClusterView, NodeView } from '../model/cluster/observation.ts';
 import type { CallOptions } from '../pve/http/transport.ts';
 import { CONCURRENCY, NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
-import { exclusionReader } from './exclusions.ts';
+import { exclusionReader } from './backup-facts.ts';
+import { mayHaveFirstBackup, readUnpackedSizes } from './backup-results.ts';
 import { pathsWith } from '../model/cluster/roles.ts';
 
 /**
@@ -127,19 +128,27 @@ export async function addVersions(
     view.nodes.map(async (node) => {
       node.version ??= known[`${view.cluster}/${node.name}`];
       const age = node.version === undefined ? Infinity : Math.abs(now - node.version.readAt);
-      if (node.apiAnswers !== true || age <= staleMs) return;
+      if (node.apiAnswers !== true) return;
+      const sizes = { view, node: node.name, known: node.version?.unpacked };
+      const readSizes = () => readUnpackedSizes(api, sizes, { signal, timeoutMs: NODE_DEADLINE_MS });
+      if (node.version !== undefined && age <= staleMs) {
+        if (mayHaveFirstBackup(sizes)) node.version = { ...node.version, unpacked: await readSizes() };
+        return;
+      }
       try {
-        const [text, uplinks = node.version?.uplinks, exclusions] = await Promise.all([
+        const [text, uplinks = node.version?.uplinks, exclusions, unpacked] = await Promise.all([
           api.inspect.nodeVersion(node.name, { signal, timeoutMs: NODE_DEADLINE_MS }),
           // While a guest is in trouble, `addNodeFacts` reads the bridges.
           staleMs > 0 ? readUplinks(node.name, { api, signal }) : undefined,
           readExclusions(node.name, node.version?.exclusions),
+          readSizes(),
         ]);
         // The time zone hardly ever changes, so it is read once, and again only when a failover may be due.
         const before = node.version?.zone;
         node.version = { text, readAt: now, ...(before === undefined ? {} : { zone: before }) };
         if (uplinks !== undefined) node.version.uplinks = uplinks;
         if (exclusions !== undefined) node.version.exclusions = exclusions;
+        if (unpacked !== undefined) node.version.unpacked = unpacked;
         if (staleMs === 0) node.leftOut = exclusions?.paths ?? [];
         if (before !== undefined && staleMs > 0) return;
         const zone = await api.inspect.timeZone(node.name, { signal, timeoutMs: NODE_DEADLINE_MS });

@@ -13,6 +13,7 @@ import { emptyState, SYSTEM_AUTHOR, State } from '../model/state/state.ts';
 import { becomeOwner } from './directory/owner.ts';
 import { assertSupportedFileSystem, assertOnClusterFs, stateLocation } from './directory/location.ts';
 import { createDirectory } from '../util/directory.ts';
+import { shellWord } from '../util/text.ts';
 
 export interface StateStore {
   /** Absolute path of the state directory. */
@@ -162,7 +163,7 @@ function ensureStateDirectory(folder: string): void {
     throw new InputError(`the state path ${folder} is not a directory; specify another one with --state`);
   if ((found.mode & 0o022) !== 0)
     throw new InputError(
-      `the state directory ${folder} is writable by other users (mode ${(found.mode & 0o777).toString(8)}), who could cause or prevent failovers; run \`chmod go-w ${folder}\``,
+      `the state directory ${folder} is writable by other users (mode ${(found.mode & 0o777).toString(8)}), who could cause or prevent failovers; run \`chmod go-w ${shellWord(folder)}\``,
     );
 }
 

@@ -46,10 +46,16 @@ export function isLoopback(host: string): boolean {
 
 /** Whether two addresses are in the same /24 (IPv6: /64), the usual size of a LAN. Loopback addresses are in none. */
 export function isSameSubnet(a: string, b: string): boolean {
-  const version = isIP(a);
-  if (version === 0 || version !== isIP(b) || isLoopback(a)) return false;
+  return !isLoopback(a) && isInNetwork(b, `${a}/${isIP(a) === 4 ? 24 : 64}`);
+}
+
+/** Whether an address is in a network such as `10.0.0.11/24`. */
+export function isInNetwork(address: string, cidr: string): boolean {
+  const [net = '', prefix = ''] = cidr.split('/');
+  const version = isIP(net);
+  if (version === 0 || version !== isIP(address) || !/^\d+$/.test(prefix)) return false;
   const family = version === 4 ? 'ipv4' : 'ipv6';
   const subnet = new BlockList();
-  subnet.addSubnet(a, version === 4 ? 24 : 64, family);
-  return subnet.check(b, family);
+  subnet.addSubnet(net, Math.min(Number(prefix), version === 4 ? 32 : 128), family);
+  return subnet.check(address, family);
 }

@@ -414,7 +414,31 @@ const AFTER_A_CUT: readonly (readonly [string, string, object, string[]])[] = [
   ],
   ['{ shelly: { host: "AT", gen: 2 } }', '/rpc/Switch.GetConfig?id=0', { initial_state: 'restore_last' }, []],
   ['{ tasmota: { host: "AT" } }', '/cm?cmnd=PowerOnState', { PowerOnState: 1 }, ['tasmota: PowerOnState=1']],
-  ['{ tasmota: { host: "AT" } }', '/cm?cmnd=PowerOnState', { PowerOnState: 3 }, []],
+  ['{ shelly: { host: "AT", gen: 1 } }', '/settings/relay/0', { default_state: 'last', auto_on: 0 }, []],
+  [
+    '{ shelly: { host: "AT", gen: 1 } }',
+    '/settings/relay/0',
+    { default_state: 'last', auto_on: 30 },
+    ['shelly: auto_on=30'],
+  ],
+  [
+    '{ shelly: { host: "AT", gen: 2 } }',
+    '/rpc/Switch.GetConfig?id=0',
+    { initial_state: 'off', auto_on: true },
+    ['shelly: auto_on=true'],
+  ],
+  [
+    '{ tasmota: { host: "AT" } }',
+    '/cm?cmnd=PowerOnState /cm?cmnd=SetOption0',
+    { PowerOnState: 3, SetOption0: 'ON' },
+    [],
+  ],
+  [
+    '{ tasmota: { host: "AT" } }',
+    '/cm?cmnd=PowerOnState /cm?cmnd=SetOption0',
+    { PowerOnState: 3, SetOption0: 'OFF' },
+    ['tasmota: SetOption0=OFF'],
+  ],
   ['{ tasmota: { host: "AT" } }', '/cm?cmnd=PowerOnState', { Command: 'Unknown' }, []],
 ];
 for (const [yaml, path, says, expected] of AFTER_A_CUT)
@@ -425,6 +449,6 @@ for (const [yaml, path, says, expected] of AFTER_A_CUT)
       runtime(t),
       undefined,
     );
-    assert.deepEqual([plug.asked, found], [[`GET ${path}`], expected]);
+    assert.deepEqual([plug.asked, found], [path.split(' ').map((each) => `GET ${each}`), expected]);
     assert.equal(staysOff, expected.length === 0 && !('Command' in says));
   });

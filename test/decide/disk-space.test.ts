@@ -30,29 +30,34 @@ interface Row {
 
 const PASSED = `${VM}\nscsi2: /dev/disk/by-id/ata-DATA,size=40G`;
 
+/** A container's need includes 2.5 % of its disks' sizes wherever they get a file system of their own. */
 const NEEDS: readonly (readonly [title: string, row: Row, gib: number])[] = [
-  ['the unpacked size of compressed data', { config: ZFS, backup: { ...FILE, unpackedBytes: 9 * GIB } }, 9],
+  [
+    'the unpacked size of compressed data',
+    { config: ZFS, backup: { ...FILE, unpackedBytes: 9 * GIB } },
+    9.25,
+  ],
   ['a whole passed-through disk, before the backup exists', { config: PASSED }, 40],
   ['a whole passed-through disk on a backup server', { config: PASSED, backup: PBS }, 40],
   ['the archive that contains a passed-through disk', { config: PASSED, backup: FILE }, 3],
-  ['the recorded use, not the compressed archive', { config: THIN, backup: FILE }, 8],
-  ['the archive, if no use is recorded', { config: THIN, backup: FILE, used: null }, 3],
-  ['the recorded use, before the backup exists', { config: THIN }, 8],
-  ['nothing, if only the nominal size is known', { config: THIN, used: null }, 0],
-  ['the size on a backup server, if no use is recorded', { config: THIN, backup: PBS, used: null }, 20],
-  ['the recorded use, where sparse files inflate that size', { config: THIN, backup: PBS }, 8],
+  ['the recorded use, not the compressed archive', { config: THIN, backup: FILE }, 10.5],
+  ['the archive, if no use is recorded', { config: THIN, backup: FILE, used: null }, 5.5],
+  ['the recorded use, before the backup exists', { config: THIN }, 10.5],
+  ['only the overhead of ext4, if only the nominal size is known', { config: THIN, used: null }, 2.5],
+  ['the size on a backup server, if no use is recorded', { config: THIN, backup: PBS, used: null }, 22.5],
+  ['the recorded use, where sparse files inflate that size', { config: THIN, backup: PBS }, 10.5],
   [
     'no more than the backup contains, if the guest has grown since',
     { config: THIN, backup: PBS, used: 90 },
-    20,
+    22.5,
   ],
-  ['the size on a backup server, which includes mount points', { config: DATA, backup: PBS }, 20],
-  ['the uncompressed size of data from ZFS', { config: ZFS, backup: PBS }, 20],
+  ['the size on a backup server, which includes mount points', { config: DATA, backup: PBS }, 23.75],
+  ['the uncompressed size of data from ZFS', { config: ZFS, backup: PBS }, 20.25],
   ['its compressed size on ZFS', { config: ZFS, backup: PBS, storage: { type: 'zfspool' } }, 8],
   [
     'only the root disk, if mount points go elsewhere',
     { config: DATA, backup: PBS, mountStorage: { mp0: 'big' } },
-    8,
+    10.5,
   ],
   [
     'not the use of the node, for a directory without a size',
@@ -67,7 +72,7 @@ const NEEDS: readonly (readonly [title: string, row: Row, gib: number])[] = [
     { config: VM, backup: FILE, storage: { reservesVmDisks: true } },
     100,
   ],
-  ["not a container's size there", { config: THIN, backup: FILE, storage: { reservesVmDisks: true } }, 8],
+  ["not a container's size there", { config: THIN, backup: FILE, storage: { reservesVmDisks: true } }, 10.5],
 ];
 
 for (const [title, { config, backup = null, used = 8, storage, mountStorage = {} }, gib] of NEEDS)

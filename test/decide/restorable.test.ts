@@ -176,11 +176,6 @@ const ISSUES: readonly (readonly [string, Row, RegExp])[] = [
     /^blocks: the raw line lxc\.mount\.entry mounts \/srv\/x.*acceptLoss: \[lxc\.mount\.entry\]/,
   ],
   [
-    'features and devices with a token',
-    { archived: { features: ['nesting', 'keyctl'], devices: [{ key: 'dev0', path: '/dev/dri/card0' }] } },
-    /^loses: feature keyctl, dev0 \(\/dev\/dri\/card0\) can only be set by root/,
-  ],
-  [
     'a hookscript via the shell',
     { archived: { hookscript: 'local:snippets/h.sh' }, failover: { restoreVia: 'shell' } },
     /^loses: the copy starts only if pve2 has the hookscript local:snippets\/h\.sh/,
@@ -224,7 +219,7 @@ const ISSUES: readonly (readonly [string, Row, RegExp])[] = [
   [
     'a full storage',
     { target: { storages: stores({ used: 100 * GIB }) } },
-    /^blocks: storage local is full — free space on local of pve2/,
+    /^blocks: storage local has 0 B free, but .* — free space on local of pve2/,
   ],
   [
     'a ZFS disk without a limit on LVM',

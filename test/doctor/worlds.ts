@@ -175,6 +175,23 @@ export const WORLDS: readonly Fault[] = [
     },
   ],
   [
+    'fence-timer',
+    (p) =>
+      yaml(
+        p,
+        /( {2}pve1:\n {4}fence:\n) {6}- http:\n.*\n.*\n/,
+        '$1      - shelly: { host: 10.0.0.8, gen: 2, relay: 1 }\n',
+      ),
+  ],
+  [
+    'storage-low',
+    (p) => {
+      const full: StorageSpec = { id: 'thin', type: 'lvmthin', content: ['rootdir'], sizeMiB: 4, path: '' };
+      p.world = { ...p.world, storages: [...p.world.storages, full] };
+      rights(p, '/storage/thin', () => ['Datastore.Audit', 'Datastore.AllocateSpace']);
+    },
+  ],
+  [
     'two-node',
     (p) => {
       small(p, { host: '10.0.0.9' });
@@ -215,7 +232,7 @@ export const WORLDS: readonly Fault[] = [
     'quorum-fragile',
     'ha-managed',
   ],
-  ['version-unmeasured', (p) => void (p.world = { ...p.world, version: '9.2.1' })],
+  ['version-unmeasured', (p) => void (p.world = { ...p.world, version: '9.3.1' })],
   ['onboot-unguarded', (p) => rights(p, '/', () => ['Sys.Audit']), 'privilege-missing'],
   ['two-copies', (p) => yaml(p, 'auto: true', 'auto: true, proof: offline-accepted')],
   ['autostart-ours', (p) => yaml(p, 'auto: true', 'auto: true, autostart: proxwarden')],

@@ -35,6 +35,7 @@ export const VM_CONFIGS: readonly GuestConfigCase[] = [
   { lines: () => ({ usb0: 'mapping=stick' }) },
   { lines: () => ({ usb1: 'host=10c4:ea60' }), loss: 'usb1' },
   { lines: () => ({ virtiofs0: 'photos,cache=auto' }), loss: 'virtiofs0' },
+  { lines: () => ({ virtiofs1: 'photos' }), loss: 'virtiofs1-data' },
   { lines: () => ({ net0: '' }) },
   { lines: () => ({ net1: 'virtio=BC:24:11:AA:00:01,bridge=vmbr1' }) },
   {
@@ -57,4 +58,6 @@ export const CONTAINER_CONFIGS: readonly GuestConfigCase[] = [
   { lines: () => ({ net1: 'name=eth1,bridge=vmbr1,hwaddr=BC:24:11:AA:00:02,type=veth' }) },
   { lines: () => ({ net0: '' }) },
   { lines: () => ({ protection: '1', startup: 'order=1' }) },
+  { lines: () => ({ startup: 'order=2,up=20' }) },
+  { lines: () => ({ mp3: '/mnt/pve/files/media,mp=/shared,shared=1' }), loss: 'mp3' },
 ];

@@ -12,11 +12,26 @@ export interface PredictionWorld {
   readonly homes: ReadonlyMap<string, string>;
   /** Steps before the first poll. */
   readonly prepared: readonly string[];
+  /** The only notification target, whose URL is in the file `SECRET_FILE` of the inventory, and its node. */
+  readonly ntfy: { readonly url: string; readonly node: string } | null;
+  /** The storage of containers' `mp9`, and the nodes on which a copy must keep it. */
+  readonly secondStorage: { readonly id: string; readonly nodes: readonly string[] };
 }
 
 /** The guest that a failover depends on has this address. */
 const UTILITY = { vmid: 150, name: 'utility', host: '10.0.0.60' } as const;
-const DEPENDENCIES = ['backup server', 'fence', 'name server', 'qdevice', 'host'] as const;
+const SECOND_STORAGE = 'tank';
+/** Stands for the path of a file with a secret URL. */
+export const SECRET_FILE = '/SECRET_FILE';
+const DEPENDENCIES = [
+  'backup server',
+  'backup server on a node',
+  'fence',
+  'name server',
+  'qdevice',
+  'host',
+  'ntfy',
+] as const;
 
 /** Draws `usual` about `weight` times as often as each of the others. */
 function mostly<T>(weight: number, usual: T, ...others: T[]): fc.Arbitrary<T> {
@@ -30,6 +45,9 @@ const nodeDraw = fc.record({
   hasMappings: mostly(2, true, false),
   storageType: mostly(2, 'dir', 'lvmthin', 'lvm', 'zfspool'),
   storageMiB: mostly(5, 102_400, 1500),
+  hasSecondStorage: mostly(2, true, false),
+  excludesPaths: mostly(9, false, true),
+  losesTar: mostly(3, false, true),
   fence: mostly<Parameters<typeof fenceOf>[1]>(10, 'plug', 'plug-and-word', 'plug-and-word', 'word', 'none'),
 });
 
@@ -41,6 +59,7 @@ const guestDraw = fc.record({
   /** In hours; null: it has no backup. */
   backupAge: mostly<number | null>(12, 4, 40, null),
   diskMiB: mostly(3, 100, 1000),
+  hasSecondVolume: mostly(2, false, true),
   hasOneTarget: mostly(2, false, true),
   auto: mostly(7, true, false),
   hasStandby: mostly(5, false, true),
@@ -53,6 +72,8 @@ const worldDraw = fc.record({
   guests: fc.array(guestDraw, { minLength: 2, maxLength: 3 }),
   backupType: fc.constantFrom('nfs', 'pbs'),
   hasShell: mostly(2, false, true),
+  jobExcludesPaths: mostly(7, false, true),
+  mayNameDisks: mostly(3, true, false),
   mayBlockAutostart: mostly(15, true, false),
   dependency: fc.oneof(
     { weight: 2, arbitrary: fc.constant(null) },
@@ -97,13 +118,22 @@ function build(draw: WorldDraw): PredictionWorld {
   const mapped = nodes.flatMap(({ name, hasMappings }) =>
     hasMappings || vmHomes.includes(name) ? [name] : [],
   );
+  const secondStorage = {
+    id: SECOND_STORAGE,
+    nodes: nodes.flatMap(({ name, hasSecondStorage }) =>
+      hasSecondStorage || homes.includes(name) ? [name] : [],
+    ),
+  };
+  const utilityNode = names[draw.dependency?.home ?? 0] ?? '';
   const world = WorldFile.parse({
     // A guest's own node has what the guest needs.
-    nodes: nodes.map(({ name, cpus, memoryMiB, swapMiB }) =>
-      vmHomes.includes(name)
-        ? { name, cpus: 8, memoryMiB: 32_768, swapMiB }
-        : { name, cpus, memoryMiB, swapMiB },
-    ),
+    nodes: nodes.map(({ name, cpus, memoryMiB, swapMiB, excludesPaths }) => ({
+      name,
+      swapMiB,
+      ...(vmHomes.includes(name) ? { cpus: 8, memoryMiB: 32_768 } : { cpus, memoryMiB }),
+      ...(excludesPaths ? { excludePath: '/srv' } : {}),
+      secondIp: secondIpOf(name),
+    })),
     storages: [
       { id: 'local', content: ['iso', 'snippets'] },
       ...nodes.map(({ name, storageType, storageMiB }) => ({
@@ -113,6 +143,7 @@ function build(draw: WorldDraw): PredictionWorld {
         nodes: [name],
         sizeMiB: storageMiB + 1100 * homes.filter((home) => home === name).length,
       })),
+      { ...secondStorage, type: 'lvmthin', content: ['rootdir', 'images'] },
       { id: 'files', type: 'nfs', content: ['backup', 'iso', 'snippets'], shared: true },
       {
         id: 'nas',
@@ -120,6 +151,7 @@ function build(draw: WorldDraw): PredictionWorld {
         content: ['backup'],
         shared: true,
         ...(kind === 'backup server' ? { server: UTILITY.host } : {}),
+        ...(kind === 'backup server on a node' ? { server: secondIpOf(utilityNode) } : {}),
       },
     ],
     mappings: [
@@ -131,6 +163,8 @@ function build(draw: WorldDraw): PredictionWorld {
     vms: guests.flatMap(({ isVm, spec }) => (isVm ? [spec] : [])),
     backups: guests.flatMap(({ spec, backup }) => (backup === null ? [] : [{ vmid: spec.vmid, ...backup }])),
     rights: ['Sys.Audit', ...(draw.mayBlockAutostart ? ['Sys.Console'] : [])],
+    guestRights: draw.mayNameDisks ? ['VM.Config.Disk'] : [],
+    jobs: [{ id: 'nightly', vmids: guests.map(({ spec }) => spec.vmid) }],
     drills: true,
     qdevice: draw.size === 'two nodes and a QDevice' && (kind === 'qdevice' ? UTILITY.host : true),
     ...(kind === 'name server' ? { nameServer: UTILITY.host, names: { 'plugs.invalid': '10.0.0.8' } } : {}),
@@ -146,6 +180,7 @@ function build(draw: WorldDraw): PredictionWorld {
         token: 'env:PROXWARDEN_TOKEN',
       },
       ...(draw.hasShell ? { shell: { ssh: { user: 'root' } } } : {}),
+      ...(kind === 'ntfy' ? { notify: { to: [{ ntfy: `file:${SECRET_FILE}` }] } } : {}),
       canaries: ['tcp:10.0.0.1:53', 'tcp:10.0.0.9:8007'],
       nodes: Object.fromEntries(
         nodes.map(({ name, fence }) => [name, { fence: fenceOf(name, fence, plugs) }]),
@@ -173,9 +208,19 @@ function build(draw: WorldDraw): PredictionWorld {
   return {
     world,
     inventory,
-    prepared,
+    prepared: [
+      ...prepared,
+      ...(draw.jobExcludesPaths ? ['api PUT /cluster/backup/nightly exclude-path=/var/lib/docker'] : []),
+      ...nodes.flatMap(({ name, losesTar }) => (losesTar ? [`kill the next tar on ${name}`] : [])),
+    ],
+    ntfy: kind === 'ntfy' ? { url: `http://${UTILITY.host}/alerts`, node: utilityNode } : null,
+    secondStorage: draw.mayNameDisks ? secondStorage : { ...secondStorage, nodes: [] },
     homes: new Map(protectedGuests.map(({ spec }) => [spec.name, spec.node])),
   };
+}
+
+function secondIpOf(node: string): string {
+  return `10.10.10.${node.slice(-1)}`;
 }
 
 function storageOf(node: string): string {
@@ -190,7 +235,12 @@ function guestOf(draw: WorldDraw['guests'][number], index: number, nodes: readon
   const config = Object.fromEntries(
     cases.flatMap(({ lines }) => Object.entries(lines({ vmid, storage: storageOf(node) }))),
   );
-  const acceptLoss = draw.acceptsLoss ? [...new Set(cases.flatMap(({ loss }) => loss ?? []))] : [];
+  const volume = `${SECOND_STORAGE}:vm-${vmid}-disk-9`;
+  if (draw.hasSecondVolume && draw.isVm) config['scsi9'] = `${volume},size=10M`;
+  else if (draw.hasSecondVolume) config['mp9'] = `${volume},mp=/photos,backup=1,size=10M`;
+  const acceptLoss = draw.acceptsLoss
+    ? ['exclude-path', ...new Set(cases.flatMap(({ loss }) => loss ?? []))]
+    : [];
   const others = nodes.filter((other) => other !== node);
   const targets = draw.hasOneTarget ? others.slice(-1) : others;
   return {

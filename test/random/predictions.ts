@@ -1,9 +1,11 @@
 /** Asks `audit` what a node's failure would do, fails that node in the lab, and compares (invariant 13). */
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import * as z from 'zod';
 import { Stage } from '../scenarios/harness/stage.ts';
 import { carryOut } from '../scenarios/harness/steps.ts';
-import type { PredictionWorld } from './prediction-worlds.ts';
+import { SECRET_FILE, type PredictionWorld } from './prediction-worlds.ts';
 
 const Prediction = z.object({
   container: z.string(),
@@ -14,7 +16,9 @@ const Prediction = z.object({
 export type Prediction = z.infer<typeof Prediction>;
 
 const Audit = z.object({
-  nodes: z.array(z.object({ node: z.string(), containers: z.array(Prediction) })),
+  nodes: z.array(
+    z.object({ node: z.string(), containers: z.array(Prediction), alertsLost: z.unknown().optional() }),
+  ),
   notVerified: z.array(z.unknown()),
 });
 
@@ -23,7 +27,7 @@ const POLLS = 8;
 
 /** Returns the predictions for the guests of `node` once all have come true. Rejects with the end of the log otherwise. */
 export async function checkPredictions(
-  { world, inventory, homes, prepared }: PredictionWorld,
+  { world, inventory, homes, prepared, ntfy, secondStorage }: PredictionWorld,
   node: string,
 ): Promise<Prediction[]> {
   const stage = new Stage(world, { inventory });
@@ -37,10 +41,18 @@ export async function checkPredictions(
       .running()
       .some(({ hostname, services }) => hostname === container && services.every(({ up }) => up));
   try {
+    if (ntfy !== null) {
+      const file = join(stage.folder, 'ntfy-url');
+      writeFileSync(file, ntfy.url, { mode: 0o600 });
+      stage.inventory(inventory.replace(SECRET_FILE, file));
+    }
     for (const text of [...prepared, 'cron 2']) await step(text);
     const audit = Audit.parse(await stage.json(['audit']));
     assert.deepEqual(audit.notVerified, [], 'audit could not verify everything');
-    const predictions = audit.nodes.find((entry) => entry.node === node)?.containers ?? [];
+    const { containers: predictions = [], alertsLost } =
+      audit.nodes.find((entry) => entry.node === node) ?? {};
+    if (ntfy !== null)
+      assert.equal(alertsLost !== undefined, ntfy.node === node, 'audit predicts the loss of alerts');
     assert.deepEqual(
       predictions.map(({ container }) => container).toSorted(),
       [...homes].flatMap(([name, home]) => (home === node ? [name] : [])).toSorted(),
@@ -58,6 +70,22 @@ export async function checkPredictions(
     await step(`kill ${node}`);
     for (let polls = 0; polls < POLLS && !predictions.every(isUp); polls += 1) await step('cron');
     assertUp(['automatic'], 'without a command');
+    for (const { node: target, vmid } of stage.labs
+      .running()
+      .filter(
+        (copy) =>
+          world.containers.some(({ name }) => name === copy.hostname) &&
+          secondStorage.nodes.includes(copy.node),
+      )) {
+      const config = await stage.run(
+        stage.labs.of(target).admin('GET', `/nodes/${target}/lxc/${vmid}/config`, []),
+      );
+      assert.equal(
+        /"mp9":"([^:]+)/.exec(config)?.[1] ?? secondStorage.id,
+        secondStorage.id,
+        `mp9 of ${vmid} has left its storage`,
+      );
+    }
 
     const manual = predictions.filter(({ outcome }) => outcome === 'by-hand');
     if (manual.length === 0) return predictions;

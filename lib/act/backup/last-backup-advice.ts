@@ -9,6 +9,7 @@ import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { ActionRequiredError } from '../operation/outcome.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { fencesOf } from '../../model/cluster/node-key.ts';
+import { shellWord } from '../../util/text.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -37,7 +38,7 @@ export async function withLastBackupAdvice(
   if (backup === null)
     return new ActionRequiredError(`${lead}, but there is no usable backup`, { cause: error });
   const age = Math.max(now - backup.at, 0);
-  const accept = `proxwarden failover ${guest.name} --backup ${backup.volid} --accept-data-loss ${Math.ceil(age / HOUR_MS)}h`;
+  const accept = `proxwarden failover ${guest.name} --backup ${shellWord(backup.volid)} --accept-data-loss ${Math.ceil(age / HOUR_MS)}h`;
   const drivers = fencesOf(inventory, from);
   const off = drivers.some(switchesPower)
     ? `\`proxwarden fence off ${from.node} --yes ${from.node}\``

@@ -20,6 +20,7 @@ import { addOnbootOff } from './onboot-by-shell.ts';
 import { findCurrentCopy, refuseOutdated, usableBackup } from '../operation/current-copy.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { newestOnboot } from '../../decide/backups/onboot.ts';
+import { shellWord } from '../../util/text.ts';
 
 /** The options as given on the command line. */
 export interface RestoreOptions {
@@ -126,7 +127,7 @@ async function assertCouldStart(
       now,
       state: context.state.read(),
     },
-    options.backup === undefined ? '' : ` --backup ${backup.volid} --accept-data-loss ${hours}h`,
+    options.backup === undefined ? '' : ` --backup ${shellWord(backup.volid)} --accept-data-loss ${hours}h`,
   );
   if (refusal !== null)
     throw new BlockedError(

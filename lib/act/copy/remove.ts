@@ -20,6 +20,7 @@ import { runDiscardCommand } from './partial-copy.ts';
 import { keepAsPlaceholder } from './placeholder.ts';
 import { notedAs, warning, type StepNote } from '../../model/step-note.ts';
 import { markCopyRemoved } from '../../model/phase.ts';
+import { shellWord } from '../../util/text.ts';
 
 export interface CopyRemoval extends Pick<TaskRequest, 'endsWithNode'> {
   readonly copy: Omit<AttemptCopy, 'epoch'>;
@@ -120,7 +121,7 @@ export async function removePartialVm(
     const disks = last === undefined ? [] : disksLeftBy(await api.taskLog(last.upid, { signal }));
     if (disks.length === 0) return null;
     if (await discardByShell(context, api, copy)) return done;
-    const free = disks.map((volid) => `pvesm free ${volid}`).join(' && ');
+    const free = disks.map((volid) => `pvesm free ${shellWord(volid)}`).join(' && ');
     // Journal this before the deletion, because a run that resumes after an interruption can no longer determine it.
     op.data.remains = `${done}, but only root can delete its disks; on ${copy.node}, run \`${free}\``;
     op.data.disksLeftBy = copy.vmid;

@@ -22,6 +22,7 @@ import { runTask } from '../operation/task.ts';
 import { retryUntilEvidence } from './wait-for-evidence.ts';
 import { gatedStart, startGate, MissingEvidenceError } from './start-gate.ts';
 import { repeatFailedReads } from '../operation/repeat-reads.ts';
+import { waitForBootOrder } from './boot-order.ts';
 
 /**
  * Starts the copy. Fresh reads prove rule 1, and the lineage line is set to `live` before the start is requested: from
@@ -33,7 +34,11 @@ export async function startCopy(
   copy: AttemptCopy,
   action: FailoverAction,
 ): Promise<string> {
-  const startedAt = Math.max(record.startedAt, await waitForDependencies(context));
+  const startedAt = Math.max(
+    record.startedAt,
+    await waitForBootOrder(context, action),
+    await waitForDependencies(context),
+  );
   return retryUntilEvidence(context, { startedAt }, () =>
     repeatFailedReads(context, (c) => startNow(c, record, copy, action), { target: copy }),
   );

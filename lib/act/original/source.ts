@@ -70,7 +70,12 @@ export async function stopSource(
       issue: (to) =>
         hard
           ? to.stop(node, vmid, { signal })
-          : to.shutdown(node, vmid, SHUTDOWN_SECONDS[from.type ?? 'lxc'], { signal }),
+          : to.shutdown(
+              node,
+              vmid,
+              Math.max(SHUTDOWN_SECONDS[from.type ?? 'lxc'], before.config.startup?.down ?? 0),
+              { signal },
+            ),
     });
   } catch (error) {
     // "CT 101 not running": someone stopped it first. Only the status that the node reports next counts.

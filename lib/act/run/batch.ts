@@ -10,6 +10,7 @@ import type { ActContext } from '../operation/context.ts';
 import { beginOperation } from '../failover/execute.ts';
 import { QueuedError, waitForSlotChange, whyQueued } from '../operation/restore-slot.ts';
 import { INTERNAL } from '../../model/internal.ts';
+import { byRecoveryOrder } from '../../decide/target/boot-order.ts';
 
 interface DueAction {
   readonly guest: ProtectedGuest;
@@ -40,7 +41,11 @@ export async function executeDecisions(
       .finally(() => void (run !== undefined && running.delete(run)));
     if (run !== undefined) running.add(run);
   };
-  let waiting = decisions.flatMap((decision) => dueActions(context, decision));
+  let waiting = decisions
+    .flatMap((decision) => dueActions(context, decision))
+    .toSorted((a, b) =>
+      byRecoveryOrder({ ...a.guest, ...a.decision.action }, { ...b.guest, ...b.decision.action }),
+    );
   try {
     for (;;) {
       waiting = await beginAll(context, waiting, begun);

@@ -15,6 +15,7 @@ import {
   storagePosition,
 } from '../../model/inventory/backup-storages.ts';
 import { isKeptArchive, KEPT_ARCHIVE_REASON } from '../../model/copies/kept-archive.ts';
+import { shellWord } from '../../util/text.ts';
 
 /** The clocks of the host and the cluster may differ by this much before a backup counts as from the future. */
 export const CLOCK_SLACK_MS = 60_000;
@@ -280,5 +281,5 @@ export function acceptLossCommand(
   rules: Pick<BackupRules, 'now' | 'wroteUntil'>,
 ): string {
   const { volid, acceptAgeMs } = acceptedBackup(backup, rules);
-  return `\`proxwarden failover ${name} --backup ${volid} --accept-data-loss ${acceptAgeMs / HOUR_MS}h\``;
+  return `\`proxwarden failover ${name} --backup ${shellWord(volid)} --accept-data-loss ${acceptAgeMs / HOUR_MS}h\``;
 }

@@ -10,6 +10,7 @@ import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { isDeletedFromCopy, isHostUsbDevice, type Device } from '../../model/cluster/resource-mappings.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copies } from './find-copies.ts';
+import { shellWord } from '../../util/text.ts';
 
 interface Setting {
   readonly key: string;
@@ -82,17 +83,12 @@ function droppedSettingsAdvice(
   const isRaw = ({ key }: Setting): boolean => key.startsWith('lxc.');
   const options = dropped
     .filter((setting) => !isRaw(setting))
-    .map(({ key, value }) => `--${key} ${shellQuote(value)}`);
-  const lines = dropped.filter(isRaw).map(({ key, value }) => shellQuote(`${key}: ${value}`));
+    .map(({ key, value }) => `--${key} ${shellWord(value)}`);
+  const lines = dropped.filter(isRaw).map(({ key, value }) => shellWord(`${key}: ${value}`));
   const commands = [
     ...(options.length === 0 ? [] : [guestCommand(guest, 'set', options.join(' '))]),
     ...lines.map((line) => `echo ${line} >> /etc/pve/${configPath(node, guest)}`),
   ];
   const keys = [...new Set(dropped.map(({ key }) => key))].join(', ');
   return `${guestLabel(guest)} will lack ${keys}; afterward, run \`${commands.join(' && ')}\` on ${node} and restart the guest`;
-}
-
-/** Quotes the text as a single shell word. */
-function shellQuote(text: string): string {
-  return /^[\w=:,./@+-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
 }

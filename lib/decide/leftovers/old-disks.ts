@@ -6,6 +6,7 @@ import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { ReplicationJob } from '../../model/cluster/replication.ts';
 import type { Volume } from '../../model/cluster/storage.ts';
 import { allCopies } from '../copies/find-copies.ts';
+import { shellWord } from '../../util/text.ts';
 
 export interface OldDisk {
   readonly container: string;
@@ -64,7 +65,7 @@ export function oldDisks(
 
 /** The command for each kind of storage (pvesm knows where a volume is; unmeasured for all but directories). */
 function inspectCommand(volid: string, type: string): string {
-  const path = `"$(pvesm path ${volid})"`;
+  const path = `"$(pvesm path ${shellWord(volid)})"`;
   switch (type) {
     case 'lvm':
     case 'lvmthin':
@@ -77,6 +78,6 @@ function inspectCommand(volid: string, type: string): string {
     case 'btrfs':
       return `mount -o ro,loop ${path} /mnt`;
     default:
-      return `pvesm path ${volid}`;
+      return `pvesm path ${shellWord(volid)}`;
   }
 }

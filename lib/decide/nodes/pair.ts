@@ -64,7 +64,7 @@ export function plugProblem(cluster: PairedCluster, check: PairCheck | undefined
   const { node, plugsRestoreLastState } = cluster.pair;
   const read = check?.plugs.join() === plugFingerprints(cluster).join() ? check : undefined;
   if (read !== undefined && read.powerOnSettings.length > 0)
-    return `the plug of ${node} powers on after a power outage (${listed(read.powerOnSettings)})`;
+    return `the plug of ${node} switches on automatically (${listed(read.powerOnSettings)})`;
   return plugsRestoreLastState || read?.staysOff === true
     ? null
     : `the plug of ${node} is not known to restore its last state (pair.plugsRestoreLastState)`;

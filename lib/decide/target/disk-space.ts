@@ -38,8 +38,22 @@ export function restoredVolumes(config: Pick<ArchivedConfig, 'mounts'> | null): 
   });
 }
 
+/** ext4 writes its journal and inode tables, mostly in the minutes after the first start. */
+const EXT4_OVERHEAD = 0.025;
+
 /** The least that the copy's disks take on one storage, in bytes. */
-export function requiredDiskBytes(
+export function requiredDiskBytes(...given: Parameters<typeof dataBytes>): number {
+  const [storage, failover, config] = given;
+  // Plain LVM has reserved the whole size, and a subvolume has no file system of its own.
+  if (config?.vm !== undefined || storage.type === 'lvm' || storage.type === 'zfspool')
+    return dataBytes(...given);
+  const mounts = restoredVolumes(config).filter(
+    ({ key }) => storageForDisk(failover, key) === storage.storage,
+  );
+  return dataBytes(...given) + Math.round((volumeBytes({ mounts }) ?? 0) * EXT4_OVERHEAD);
+}
+
+function dataBytes(
   storage: StorageView,
   failover: Pick<ProtectedGuest['failover'], 'restoreStorage' | 'mountStorage'>,
   config: ArchivedConfig | null,

@@ -125,7 +125,6 @@ export function guestIssues(
     ...archived.mounts.flatMap((mount) => mountIssues(guest, mount)),
     ...backupOmissions(archived).flatMap((omission) => dataIssue(guest, archived, omission) ?? []),
     ...rawIssues(guest, archived, token),
-    ...(token ? rootOnlySettingIssues(archived) : []),
   ];
 }
 
@@ -249,25 +248,4 @@ function hostPathText(path: string): string {
   return path.startsWith('/')
     ? 'the copy gets the data at that path on the target node'
     : 'the target node mounts it again';
-}
-
-/**
- * Issues of settings that only root may change, but that every restore copies from the archive, according to Proxmox's
- * source (it checks only the call's own parameters). This is unmeasured and contradicts the documentation, so it is
- * only a warning.
- */
-function rootOnlySettingIssues({ features, devices, hookscript }: ArchivedConfig): RestoreIssue[] {
-  const rare = [
-    ...features.filter((feature) => feature !== 'nesting').map((feature) => `feature ${feature}`),
-    ...devices.map(({ key, path }) => `${key} (${path})`),
-    ...(hookscript === null ? [] : [`hookscript ${hookscript}`]),
-  ];
-  return rare.length === 0
-    ? []
-    : [
-        lossIssue(
-          `${rare.join(', ')} can only be set by root; a restore with a token should keep ${rare.length === 1 ? 'it' : 'them'}, but this is untested`,
-          'set failover.restoreVia: shell to be sure that these settings are kept',
-        ),
-      ];
 }

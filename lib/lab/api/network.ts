@@ -37,7 +37,7 @@ function vnets({ world, caller }: Call): unknown {
  * source; unmeasured).
  */
 function network({ world, node, params, caller }: Call): unknown {
-  const ip = world.spec.nodes.find(({ name }) => name === node)?.ip ?? '';
+  const { ip = '', secondIp } = world.spec.nodes.find(({ name }) => name === node) ?? {};
   const type = params.text('type');
   const wanted = (of: string): boolean =>
     type === undefined ||
@@ -52,11 +52,19 @@ function network({ world, node, params, caller }: Call): unknown {
     families: ['inet'],
     active: 1,
   };
+  const second = {
+    ...eth,
+    iface: 'eth1',
+    method: 'static',
+    address: secondIp,
+    cidr: `${secondIp}/24`,
+    netmask: '24',
+  };
   const bridges = bridgesOn(world, node).filter(({ name }) =>
     caller.mayAny(bridgePath(world, name), ['SDN.Audit', 'SDN.Use']),
   );
   return [
-    ...(wanted('eth') || type === 'include_sdn' ? [eth] : []),
+    ...(wanted('eth') || type === 'include_sdn' ? [eth, ...(secondIp === undefined ? [] : [second])] : []),
     ...(wanted('bridge')
       ? bridges.filter(({ zone }) => zone === undefined).map((bridge, index) => entry(bridge, index, ip))
       : []),

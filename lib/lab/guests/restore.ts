@@ -186,6 +186,7 @@ function makeDisk(
     vmid,
     sizeMiB: kib / 1024,
     ctime: core.seconds(),
+    ...(storage.type === 'lvmthin' ? { overheadMiB: mib * 0.025 } : {}),
     content,
   };
   storages.addDisk(disk);

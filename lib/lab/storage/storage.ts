@@ -27,6 +27,8 @@ export interface Disk {
   readonly vmid: number;
   readonly sizeMiB: number;
   readonly ctime: number;
+  /** What a new file system takes of a thin pool without any files, once it has run for a while. */
+  readonly overheadMiB?: number;
   content: DiskContent;
 }
 
@@ -235,7 +237,8 @@ export class Storages {
     const taken = (disk: Disk): number =>
       isThick(storage, disk.volid)
         ? disk.sizeMiB
-        : disk.content.usedMiB * (when === 'now' ? (this.filling.get(disk)?.() ?? 1) : 1);
+        : (disk.overheadMiB ?? 0) +
+          disk.content.usedMiB * (when === 'now' ? (this.filling.get(disk)?.() ?? 1) : 1);
     const here = (volume: { storage: string; node: string | null }): boolean =>
       volume.storage === storage.id && (volume.node === null || volume.node === node);
     const disks = this.disks.filter(here).reduce((sum, disk) => sum + taken(disk) * MIB, 0);

@@ -42,10 +42,9 @@ function unchecked(need: string, when?: RegExp): KeyRule {
 }
 
 const BOTH_KINDS: Rows = [
-  [
-    'cpulimit cpuunits description nameserver onboot ostype protection searchdomain startup tags template',
-    TRAVELS,
-  ],
+  ['cpulimit cpuunits description nameserver onboot ostype protection searchdomain tags template', TRAVELS],
+  // It also orders the failovers of a node's guests (decide/target/boot-order.ts).
+  ['startup', TRAVELS],
   ['memory net[n]', CHECKED],
   ['hookscript', unchecked('that script and what it uses')],
   // State of the original, snapshots and detached disks.
@@ -54,7 +53,7 @@ const BOTH_KINDS: Rows = [
 
 const VM: Rows = [
   [
-    `acpi agent allow-ksm audio0 autostart bios boot bootdisk cipassword citype ciupgrade ciuser freeze hotplug ipconfig[n]
+    `acpi agent allow-ksm audio0 autostart bios boot bootdisk cipassword citype ciupgrade ciuser hotplug ipconfig[n]
      ivshmem keephugepages keyboard kvm localtime meta migrate_downtime migrate_speed name numa reboot scsihw shares smbios1
      spice_enhancements sshkeys startdate tablet tdf vcpus vmstatestorage watchdog`,
     TRAVELS,
@@ -97,6 +96,7 @@ const VM: Rows = [
   ['amd-sev intel-tdx', unchecked('a processor with that memory encryption')],
   ['arch', unchecked('a processor of that architecture', /^(?!x86_64$)/)],
   ['args', unchecked('the files and devices that it names')],
+  ['freeze', unchecked('an operator who resumes the copy', /^(?!0$)/)],
   ['hugepages', unchecked('enough free huge pages')],
   ['numa[n]', unchecked('the NUMA nodes that it names', /hostnodes=/)],
   ['vga', unchecked('a GPU and its OpenGL libraries', /virtio-gl/)],

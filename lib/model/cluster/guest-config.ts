@@ -68,6 +68,14 @@ const VmConfig = z.object({
   hibernated: z.boolean(),
 });
 
+/** A guest's place in its node's boot, the delay after its start and the time for its shutdown, in seconds. */
+export const Startup = z.object({
+  order: z.number().optional(),
+  up: z.number().optional(),
+  down: z.number().optional(),
+});
+export type Startup = z.infer<typeof Startup>;
+
 export const ArchivedConfig = z.object({
   /** `unprivileged: 1` is missing. */
   privileged: z.boolean(),
@@ -90,6 +98,7 @@ export const ArchivedConfig = z.object({
   nets: z.array(Net),
   /** Keys that are unknown, or whose needs the API does not show (config-keys.ts); absent: none. */
   unchecked: z.array(z.string()).optional(),
+  startup: Startup.optional(),
   /** The paths that vzdump excludes, and the file or job that sets each. Only an observation has them; absent: none. */
   excluded: z.array(z.object({ path: z.string(), by: z.string() })).optional(),
   /** Absent: the guest is a container. */

@@ -44,3 +44,10 @@ export function pciAddresses(value: string): string[] {
   const addresses = host?.replace('host=', '').toLowerCase().split(';') ?? [];
   return addresses.filter((id) => id !== '').map((id) => (id.split(':').length > 2 ? id : `0000:${id}`));
 }
+
+/** The addresses of all interfaces of a node. */
+export interface NodeNetwork {
+  /** With their prefix length: `10.0.0.11/24`. */
+  readonly cidrs: readonly string[];
+  readonly gateways: readonly string[];
+}

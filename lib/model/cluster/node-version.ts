@@ -17,6 +17,15 @@ const Exclusions = z.object({
 });
 export type Exclusions = z.infer<typeof Exclusions>;
 
+/** By vmid, the bytes of a container's last archive before and after compression. */
+const UnpackedSizes = z.object({
+  /** The newest log that was read, and the use of the backup storages at that time. */
+  task: z.string(),
+  archiveBytes: z.number(),
+  guests: z.record(z.string(), z.object({ bytes: z.number(), packed: z.number() })),
+});
+export type UnpackedSizes = z.infer<typeof UnpackedSizes>;
+
 export const NodeVersion = z.object({
   text: z.string(),
   readAt: z.number(),
@@ -25,4 +34,5 @@ export const NodeVersion = z.object({
   uplinks: z.array(z.string()).optional(),
   /** Absent: there are none, or they were not read. */
   exclusions: Exclusions.optional(),
+  unpacked: UnpackedSizes.optional(),
 });

@@ -44,10 +44,7 @@ export const BackupView = z.object({
    */
   clock: z.object({ aheadMs: z.number(), isSure: z.boolean() }).optional(),
   size: z.number(),
-  /**
-   * The size of a container's archive before compression. Only the backup's log has it, which only `doctor` and `audit`
-   * read.
-   */
+  /** The size of a container's archive before compression (decide/target/unpacked-size.ts); absent: unknown. */
   unpackedBytes: z.number().optional(),
   notes: z.string(),
   protected: z.boolean(),
@@ -160,4 +157,19 @@ export interface StorageDefinition {
   /** How many protected backups a guest may have; null: five for a token, any number for root. */
   readonly maxProtected?: number | null;
   readonly location: StorageLocation;
+}
+
+/** The result of a guest's last backup, parsed from the task log. */
+export interface LastBackupResult {
+  readonly vmid: number;
+  readonly node: string;
+  /** The mode of the backup: `snapshot`, `suspend` or `stop`. */
+  readonly mode: string;
+  /** The guest was running when the backup started. A stopped guest was not interrupted. */
+  readonly ran: boolean;
+  readonly ms: number;
+  /** For a container's archive: its file name, and its size before compression. */
+  readonly unpacked?: { readonly file: string; readonly bytes: number } | undefined;
+  /** Size of the archive; null: it is on a backup server, which stores only differences. */
+  readonly bytes: number | null;
 }

@@ -143,3 +143,10 @@ export function fenceDeviceIds(fence: FenceConfig): string[] {
       return [];
   }
 }
+
+/** A setting with which a plug switches on although it was switched off: after a power outage, or by its own timer. */
+export interface PowerOnSetting {
+  readonly cause: 'outage' | 'timer';
+  /** `shelly: initial_state=on` */
+  readonly text: string;
+}

@@ -114,6 +114,7 @@ export function configFacts(guest: GuestConfig, type: GuestKind = 'lxc'): Config
   const config = {
     ...(type === 'lxc' ? restoreFacts(guest) : vmFacts(guest)),
     ...uncheckedKeys(guest, type),
+    ...startupOf(values),
   };
   const nets = numberedEntries(values, 'net').map(([, value]) => parsePropertyString(value));
   // A VM's addresses are only known from its cloud-init drive, and the key of its MAC address is the NIC's model.
@@ -139,6 +140,14 @@ export function configFacts(guest: GuestConfig, type: GuestKind = 'lxc'): Config
     storages: [...new Set(config.mounts.flatMap(({ source }) => /^([^:/]+):/.exec(source)?.[1] ?? []))],
     config,
   };
+}
+
+function startupOf(values: GuestConfig['values']): Pick<ArchivedConfig, 'startup'> {
+  const { volume, order = volume, up, down } = parsePropertyString(values['startup'] ?? '');
+  const given = Object.entries({ order, up, down }).filter(([, value]) => /^\d{1,9}$/.test(value ?? ''));
+  return given.length === 0
+    ? {}
+    : { startup: Object.fromEntries(given.map(([name, value]) => [name, Number(value)])) };
 }
 
 function uncheckedKeys({ values, raw }: GuestConfig, type: GuestKind): Pick<ArchivedConfig, 'unchecked'> {

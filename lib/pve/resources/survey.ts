@@ -15,6 +15,7 @@ import { lenient, listOf, omitted, partialListOf } from '../replies/reply.ts';
 import type { EndpointRotation } from '../http/endpoint-rotation.ts';
 import { ClusterStatusReply, ConfigReply } from '../replies/schemas.ts';
 import { text } from '../replies/scalars.ts';
+import type { NodeNetwork } from '../../model/cluster/node-hardware.ts';
 
 export interface ClusterNames {
   /** null: a stand-alone node. */
@@ -52,6 +53,8 @@ export interface Survey {
     guest: GuestRef & { readonly macs: readonly string[] },
     options?: CallOptions,
   ): Promise<string[]>;
+  /** Only those bridges count on which the caller has SDN.Audit or SDN.Use. */
+  nodeNetwork(node: string, options?: CallOptions): Promise<NodeNetwork>;
   /** The zone of each SDN vnet on which the caller has SDN.Audit. */
   vnets(options?: CallOptions): Promise<Map<string, string>>;
   /** The hosts of network storages. */
@@ -76,6 +79,15 @@ const Interfaces = listOf(
 );
 export const InterfacesReply = omitted(Interfaces, []);
 export const AgentInterfacesReply = z.looseObject({ result: Interfaces });
+
+const NodeNetworkReply = partialListOf(
+  z.looseObject({
+    cidr: lenient(text),
+    cidr6: lenient(text),
+    gateway: lenient(text),
+    gateway6: lenient(text),
+  }),
+);
 
 const VnetsReply = listOf(z.looseObject({ vnet: text, zone: text }));
 
@@ -142,6 +154,15 @@ export function createSurvey({ read }: Pick<EndpointRotation, 'read'>): Survey {
         );
       const bare = all.flatMap((address) => address?.split('/')[0] ?? []);
       return [...new Set(bare)].filter((address) => !/^(?:fe80:|169\.254\.)/i.test(address));
+    },
+
+    async nodeNetwork(node, options) {
+      const call = getCall(`reading the addresses of ${node}`, node, path('nodes', node, 'network'));
+      const reply = await read(call, NodeNetworkReply, options);
+      return {
+        cidrs: reply.flatMap(({ cidr, cidr6 }) => [cidr ?? [], cidr6 ?? []].flat()),
+        gateways: reply.flatMap(({ gateway, gateway6 }) => [gateway ?? [], gateway6 ?? []].flat()),
+      };
     },
 
     async vnets(options) {

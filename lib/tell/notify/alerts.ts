@@ -20,6 +20,7 @@ import { listed } from '../../util/text.ts';
 import { blockingGate, plainEvidence, stoppingGate } from '../../decide/gate.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import { isBeingPowerCycled } from '../../decide/proof/power-cycle.ts';
+import { lowStorages } from '../../decide/target/low-space.ts';
 
 /** Brief network problems resolve on their own, so they are reported only after this time. */
 const ALERT_DELAY_MS = 600_000;
@@ -41,6 +42,7 @@ export function alertsOf(result: RunResult, inventory: Inventory, now: number): 
     ...visibilityAlerts(result),
     ...poweredOffAlerts(result, inventory, now),
     ...distrustedFenceAlerts(result, inventory),
+    ...lowSpaceAlerts(result),
     ...pauseAlerts(result, now),
     ...dailyCheckAlerts(result),
   ];
@@ -251,6 +253,22 @@ function distrustedFenceAlerts({ state }: RunResult, { clusters }: Inventory): A
         reminderMs: WEEK_MS,
       })),
   );
+}
+
+function lowSpaceAlerts({ observation, state }: RunResult): Alert[] {
+  return Object.values(observation.clusters).flatMap((view) => {
+    const keyOf = (place: string): string => `space ${view.cluster}/${place}`;
+    return lowStorages(view, { wasLow: (place) => Object.hasOwn(state.needs, keyOf(place)) }).map(
+      ({ place, text, fix }) => ({
+        key: keyOf(place),
+        container: null,
+        title: `${place} is almost full`,
+        text,
+        next: fix,
+        reminderMs: DAY_MS,
+      }),
+    );
+  });
 }
 
 /**

@@ -10,6 +10,7 @@ import { table } from '../formats/tables.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import { groupBy } from '../../util/lists.ts';
 import { RECENT_BACKUPS } from '../../decide/backups/to-inspect.ts';
+import { shellWord } from '../../util/text.ts';
 
 /** A backup; also a row of `--json`. Times are epoch ms, sizes bytes. */
 export interface BackupRow {
@@ -137,6 +138,6 @@ export function protectedLines(rows: readonly PruneRow[]): string[] {
     .filter((row) => row[INTERNAL]?.isProtected === true)
     .map(
       ({ container, volid, size }) =>
-        `a protected backup (${formatSize(size)}) is never pruned; to release it, run \`proxwarden backup unprotect ${container} --volid ${volid}\``,
+        `a protected backup (${formatSize(size)}) is never pruned; to release it, run \`proxwarden backup unprotect ${container} --volid ${shellWord(volid)}\``,
     );
 }

@@ -6,6 +6,9 @@ import type { HostRoute } from '../../../lib/model/runtime.ts';
 import { isPublic } from '../../../lib/util/address.ts';
 import type { WorldFile } from './world.ts';
 
+/** The address of a backup server to which the world gives none. */
+const LAB_SERVER = '10.0.0.9';
+
 export interface Topology {
   /** The guest that is the only way to the internet. */
   readonly router?: string | undefined;
@@ -29,7 +32,7 @@ export function topologyOf({ router, nameServer, names, containers, vms }: World
 /** What the runner's machine knows about its route to a host. */
 export function routeTo(host: string, { router, nameServer, names, guestsAt }: Topology): HostRoute {
   const isName = isIP(host) === 0;
-  const address = isName ? (names?.[host] ?? null) : host;
+  const address = isName ? (names?.[host] ?? (host.endsWith('.lab') ? LAB_SERVER : null)) : host;
   const routerAddress = [...(guestsAt ?? [])].find(([, { name }]) => name === router)?.[0] ?? null;
   return {
     address,

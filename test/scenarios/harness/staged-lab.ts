@@ -216,7 +216,12 @@ export class StagedLab extends Lab {
     const url = new URL(request.path, 'http://plugs');
     // A power strip with the second-generation API of Shelly. No scenario switches it.
     if (url.pathname === '/rpc/Switch.GetStatus') return jsonOf({ id: 0, output: true });
-    if (url.pathname === '/rpc/Switch.GetConfig') return jsonOf({ id: 0, initial_state: 'on' });
+    if (url.pathname === '/rpc/Switch.GetConfig')
+      return jsonOf(
+        url.searchParams.get('id') === '1'
+          ? { id: 1, initial_state: 'restore_last', auto_on: true }
+          : { id: 0, initial_state: 'on' },
+      );
     const plug = /^\/plug\/([^/]+)\/relay$/.exec(url.pathname)?.[1];
     // Any other plug has no power.
     if (plug === undefined) throw new LabUnreachable('plugs', 'timeout');

@@ -144,3 +144,4 @@
 'reconcile: write lineage': notes-replaced
 'reconcile: take over': restored-under-another-vmid
 'warning of preflight': storages-job-keeps-lock
+'failover: wait for boot order': boot-order-in-failover

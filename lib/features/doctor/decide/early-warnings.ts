@@ -24,6 +24,7 @@ const EXPIRY_FINDINGS: readonly FindingId[] = [
   'tls-expires',
   'fence-silent',
   'fence-reads-off',
+  'fence-timer',
   'canary-silent',
   'drill-failed',
   'backup-directory-shared',

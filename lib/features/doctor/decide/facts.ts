@@ -10,22 +10,9 @@ import type { Operation } from '../../../model/operation.ts';
 import type { StandbyRecord } from '../../../state/standbys.ts';
 import type { State } from '../../../model/state/state.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';
-import type { BackupJob, StorageDefinition } from '../../../model/cluster/storage.ts';
-
-/** The result of a guest's last backup, parsed from the task log. */
-export interface LastBackupResult {
-  readonly vmid: number;
-  readonly node: string;
-  /** The mode of the backup: `snapshot`, `suspend` or `stop`. */
-  readonly mode: string;
-  /** The guest was running when the backup started. A stopped guest was not interrupted. */
-  readonly ran: boolean;
-  readonly ms: number;
-  /** For a container's archive: its file name, and its size before compression. */
-  readonly unpacked?: { readonly file: string; readonly bytes: number } | undefined;
-  /** Size of the archive; null: it is on a backup server, which stores only differences. */
-  readonly bytes: number | null;
-}
+import type { BackupJob, LastBackupResult, StorageDefinition } from '../../../model/cluster/storage.ts';
+import type { PowerOnSetting } from '../../../model/inventory/fence.ts';
+import type { NodeNetwork } from '../../../model/cluster/node-hardware.ts';
 
 /** The certificate that an endpoint presents. */
 export interface CertificateFacts {
@@ -53,6 +40,8 @@ export interface NodeFacts {
   /** The node's clock minus the ProxWarden host's, accurate to a second; null: it could not be read. */
   readonly clockOffsetMs: number | null;
   readonly version: string | null;
+  /** Null or undefined: not read. */
+  readonly network?: NodeNetwork | null | undefined;
 }
 
 export interface ClusterFacts extends VoteFacts {
@@ -85,11 +74,8 @@ export interface ClusterFacts extends VoteFacts {
         /** Absent: not verified. */ readonly hasHold?: boolean;
       }[]
     | null;
-  /**
-   * By node: the plug settings that power it on automatically after a power cut. Read only for clusters of one or two
-   * nodes.
-   */
-  readonly waking?: Readonly<Record<string, readonly string[]>> | undefined;
+  /** By node: the settings with which its plugs switch on automatically. */
+  readonly waking?: Readonly<Record<string, readonly PowerOnSetting[]>> | undefined;
   /** vmids with a storage replication job; null: not read. */
   readonly replicated: readonly number[] | null;
   /** The replicas of each source node that has responded. */
@@ -232,6 +218,7 @@ export const FINDINGS = {
   'fence-reads-off': ['fail', 'a fence device reports power off, but the node is online'],
   'fence-untried': ['warn', 'a fence device has not been tested'],
   'fence-wakes': ['warn', 'a plug would power a fenced node on after a power outage'],
+  'fence-timer': ['fail', 'a plug’s timer would power a fenced node on again'],
   'fence-shared': ['fail', 'two nodes have the same plug'],
   'fence-of-nobody': ['warn', 'a fence device is configured for an unknown node'],
   unlisted: ['note', 'some guests are not in the inventory'],
@@ -239,6 +226,7 @@ export const FINDINGS = {
   'limits-low': ['warn', 'a node has more guests than limits.failoversPerHour allows'],
   'storage-missing': ['fail', 'a backup storage is missing or inactive on a node that needs it'],
   'storage-full': ['fail', 'a backup storage has no space for the next backup'],
+  'storage-low': ['warn', 'a storage with guests’ disks has less free space than its reserve'],
   'storage-content': ['fail', 'a backup storage does not allow backups as content'],
   'backup-storage-local': ['fail', 'backups are stored on the same node as their guests'],
   'backup-directory-shared': ['fail', 'nodes with the same vmids prune each other’s backups'],

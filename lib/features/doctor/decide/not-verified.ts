@@ -23,6 +23,12 @@ export function unverifiedSettings({ clusters }: DoctorContext): NotVerified[] {
         );
         const found = [
           ...configsOf(context).flatMap((config) => unverifiedKeys(failover, config)),
+          ...(facts.waking?.[context.at?.node ?? ''] ?? [])
+            .filter(({ cause }) => cause === 'timer')
+            .map(({ text }) => ({
+              key: 'fence',
+              text: `the plug of its node has an auto-on timer (${text}); the prediction assumes that the copy starts before that`,
+            })),
           ...jobs.flatMap(({ id, unchecked = [] }) =>
             unchecked.map((key) => ({
               key,

@@ -7,14 +7,15 @@ import type { PveReads } from '../../../pve/api.ts';
 import type { CallOptions } from '../../../pve/http/transport.ts';
 import type { Runtime } from '../../../model/runtime.ts';
 import type { State } from '../../../model/state/state.ts';
-import { readPowerOnBehavior } from '../../../fence/power-on-state.ts';
+import { readPlugSettings } from '../../../fence/power-on-state.ts';
 import { withGuestProbes, type GuestProbeApi } from '../../../observe/guest-probes.ts';
 import { observe } from '../../../observe/observe.ts';
 import { addFences } from '../../../observe/fences.ts';
 import { backupDirectories } from './backup-directories.ts';
 import { clusterView } from '../../../observe/view.ts';
 import { verifyStorageAccess } from './storage-access.ts';
-import { lastBackupResults, withUnpackedSizes } from './backup-results.ts';
+import { lastBackupResults } from '../../../observe/backup-results.ts';
+import { readSecretHosts } from './notify-hosts.ts';
 import { readRoutes, readRunningGuests } from './network.ts';
 import { dependenciesOf } from '../decide/dependencies/dependencies.ts';
 import { checkRootShells } from './shells.ts';
@@ -23,6 +24,7 @@ import { tryReadCertificate } from './certificate.ts';
 import { hostIn } from '../../../util/url.ts';
 import { withFreshPairChecks } from './pair-checks.ts';
 import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
+import type { PowerOnSetting } from '../../../model/inventory/fence.ts';
 
 /** A cluster's API, or the reason why there is no token for it. */
 export type ClusterAccess =
@@ -90,10 +92,11 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
     }),
   ).then((all) => new Map(all.flat()));
   // After the checks and the fences, so that this machine has learned their MAC addresses.
-  const hosts = dependenciesOf(inventory, Object.fromEntries(clusters.flat())).map(({ host }) => host);
+  const secretHosts = readSecretHosts(inventory.notify, runtime.env);
+  const hosts = dependenciesOf(inventory, Object.fromEntries(clusters.flat()), secretHosts).map(
+    ({ host }) => host,
+  );
   const routes = await readRoutes(hosts, runtime);
-  const results = clusters.flat().flatMap(([, facts]) => facts.saved ?? []);
-  observation.backups = withUnpackedSizes(observation.backups, results);
   return {
     at: runtime.clock.now(),
     runner,
@@ -103,7 +106,7 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
     drilling: input.drilling,
     standbys: input.standbys,
     journals: input.journals,
-    network: { routes, guests: [...running.values()].flatMap(({ guests }) => guests) },
+    network: { routes, secretHosts, guests: [...running.values()].flatMap(({ guests }) => guests) },
     clusters: Object.fromEntries(
       clusters.flat().map(([name, facts]) => [
         name,
@@ -235,8 +238,7 @@ async function clusterFacts(
         runtime: input.runtime,
         signal: input.signal,
       }),
-      // If the other nodes have quorum, a node that gets power again and boots alone does no harm.
-      chosen.view.nodes.length > 2 ? {} : readPowerOnSettings(cluster, input),
+      readPowerOnSettings(cluster, input),
       lastBackupResults(
         api,
         chosen.view.nodes.flatMap((node) => (node.online ? [node.name] : [])),
@@ -272,10 +274,9 @@ async function clusterFacts(
 async function readPowerOnSettings(
   { nodes }: Cluster,
   { runtime, signal }: ExamineInput,
-): Promise<Record<string, string[]>> {
+): Promise<Record<string, PowerOnSetting[]>> {
   const each = Object.entries(nodes).map(
-    async ([name, { fence }]) =>
-      [name, (await readPowerOnBehavior(fence, runtime, signal)).powerOnSettings] as const,
+    async ([name, { fence }]) => [name, (await readPlugSettings(fence, runtime, signal)).settings] as const,
   );
   return Object.fromEntries(await Promise.all(each));
 }
@@ -296,11 +297,12 @@ async function nodeFacts(
     const [least, most] = [time - after, time + 1000 - before];
     return least > 0 ? least : Math.min(most, 0);
   };
-  const [clockOffsetMs, version] = await Promise.all([
+  const [clockOffsetMs, version, network] = await Promise.all([
     read(`clock of ${name}`, clock()),
     read(`version of ${name}`, api.inspect.nodeVersion(name, options)),
+    read(`addresses of ${name}`, api.survey.nodeNetwork(name, options)),
   ]);
-  return { name, ip, clockOffsetMs, version };
+  return { name, ip, clockOffsetMs, version, network };
 }
 
 async function orNull<T>(call: Promise<T>, { signal }: CallOptions): Promise<T | null> {

@@ -8,7 +8,8 @@ import type { PveApi } from '../../../pve/api.ts';
 import type { CallOptions } from '../../../pve/http/transport.ts';
 
 /**
- * Marks storages in the view as inactive if they can't be listed. Only the backups of one vmid are listed, to keep
+ * Marks storages in the view as inactive where they can't be listed, or where a shared one lacks the backups that another
+ * node lists: that node sees a directory of its own, such as an unmounted mount point. Only the backups of one vmid are listed, to keep
  * responses small.
  */
 export async function verifyStorageAccess(
@@ -18,18 +19,26 @@ export async function verifyStorageAccess(
   options: CallOptions,
 ): Promise<void> {
   const responding = new Set(view.nodes.filter((n) => n.online && n.apiAnswers === true).map((n) => n.name));
-  await Promise.all(
+  const lists = await Promise.all(
     view.storages
       .filter((s) => s.active && s.content.includes('backup') && responding.has(s.node))
       .map(async (storage) => {
         const vmid = wanted.get(storage.storage);
-        if (vmid === undefined) return;
+        if (vmid === undefined) return [];
         try {
-          await api.backups(storage.node, storage.storage, { ...options, vmid });
+          return [
+            { storage, backups: await api.backups(storage.node, storage.storage, { ...options, vmid }) },
+          ];
         } catch (error) {
           rethrowUnlessRequestFailed(error, options.signal);
           storage.active = false;
+          return [];
         }
       }),
-  );
+  ).then((all) => all.flat());
+  for (const { storage, backups } of lists)
+    if (storage.shared && backups.length === 0)
+      storage.active = !lists.some(
+        (other) => other.storage.storage === storage.storage && other.backups.length > 0,
+      );
 }

@@ -2,17 +2,23 @@
 import type { NotVerified } from '../decide/not-verified.ts';
 import { escapeMarkdown, list } from '../../../tell/formats/markdown.ts';
 import { wrapHanging } from '../../../tell/formats/wrap.ts';
+import { groupBy } from '../../../util/lists.ts';
+import { listed } from '../../../util/text.ts';
 
 export function notVerifiedText(entries: readonly NotVerified[], columns: number): string[] {
   if (entries.length === 0) return [];
-  const lines = entries.flatMap(({ container, text }) => wrapHanging(`${container}: ${text}`, columns, '  '));
+  const lines = linesOf(entries).flatMap((line) => wrapHanging(line, columns, '  '));
   return [['Not verified', ...lines].join('\n')];
 }
 
 export function notVerifiedMarkdown(entries: readonly NotVerified[]): string[] {
   if (entries.length === 0) return [];
-  return [
-    '### Not verified',
-    list(entries.map(({ container, text }) => escapeMarkdown(`${container}: ${text}`))),
-  ];
+  return ['### Not verified', list(linesOf(entries).map(escapeMarkdown))];
+}
+
+/** Guests with the same text share a line. */
+function linesOf(entries: readonly NotVerified[]): string[] {
+  return [...groupBy(entries, ({ text }) => text)].map(
+    ([text, all]) => `${listed(all.map(({ container }) => container))}: ${text}`,
+  );
 }

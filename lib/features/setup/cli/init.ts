@@ -2,7 +2,7 @@
 import { dirname, relative } from 'node:path';
 import { prompterFor } from '../../../cli/terminal/prompt.ts';
 import { main, type Commands } from '../../../cli/main.ts';
-import { counted } from '../../../util/text.ts';
+import { counted, shellWord } from '../../../util/text.ts';
 import type { Io, Invocation } from '../../../cli/command.ts';
 import { toJson } from '../../../tell/formats/json.ts';
 import { init } from './init/init.ts';
@@ -92,7 +92,7 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
   if (!args.dryRun) writeSchemaFile(context);
   const near = relative(cwd, result.file);
   const file = near.startsWith('..') ? result.file : near;
-  const where = inventoryDir({}, invocation) === dir ? '' : ` --inventory ${dirname(file)}`;
+  const where = inventoryDir({}, invocation) === dir ? '' : ` --inventory ${shellWord(dirname(file))}`;
   // A caller that passes everything as flags is a script, and must not be prompted.
   const isScript =
     args.endpoint.length > 0 &&

@@ -40,6 +40,7 @@ import { stateLocation } from '../../../state/directory/location.ts';
 import { isOnClusterFs } from '../../../state/directory/pmxcfs.ts';
 import { toJson } from '../../../tell/formats/json.ts';
 import { kindOf } from './service-kind.ts';
+import { shellWord } from '../../../util/text.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -118,7 +119,8 @@ export async function runInstall(args: InstallArgs, invocation: Invocation): Pro
     );
     if (kind === 'systemd' && !own)
       tell(`to start the service, run: systemctl daemon-reload && systemctl enable --now ${TIMER_UNIT}`);
-    if (isNamed || state !== here) tell(`when you run commands manually, add --state ${job.state}`);
+    if (isNamed || state !== here)
+      tell(`when you run commands manually, add --state ${shellWord(job.state)}`);
   }
   if (own) {
     if (kind === 'systemd' && !isSystemdRunning())

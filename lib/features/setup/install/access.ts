@@ -6,6 +6,7 @@ import { createDirectory } from '../../../util/directory.ts';
 import { checkedShell, type CommandEnv } from './run.ts';
 import type { ServiceConfig } from './service-files.ts';
 import { unreadableFor } from './users.ts';
+import { shellWord } from '../../../util/text.ts';
 
 /** The directory where `init` and the Debian package keep tokens. */
 const SECRETS_DIR = '/etc/proxwarden';
@@ -66,7 +67,7 @@ export async function ensureWriteAccess(
       const isManagedDir = isUsual || `${folder}/`.startsWith(`${STATE_ROOT}/`);
       if (!isRoot || !isManagedDir || (found.uid !== 0 && uid !== 0))
         throw new InputError(`the state directory ${folder} belongs to user ${found.uid}, not to ${user}`, {
-          hint: `run \`chown -R ${user} ${folder}\`, or choose another directory with --state`,
+          hint: `run \`chown -R ${user} ${shellWord(folder)}\`, or choose another directory with --state`,
         });
       await checkedShell(runtime)`chown -R ${user}: ${folder}`;
     }

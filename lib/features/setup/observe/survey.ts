@@ -19,6 +19,7 @@ import type { ClusterNames, StorageServer } from '../../../pve/resources/survey.
 import type { Runtime } from '../../../model/runtime.ts';
 import { counted, plainText } from '../../../util/text.ts';
 import { proposeChecks } from './ports.ts';
+import { mainDiskOf } from '../../../decide/target/disk-layout.ts';
 
 /** Parallel requests to the API. */
 const MAX_PARALLEL_REQUESTS = 8;
@@ -149,6 +150,7 @@ async function readGuest(guest: GuestView, ha: boolean, deps: SurveyDeps): Promi
       problem: null,
       onboot: facts.onboot,
       storage: mainStorageOf(facts.config),
+      bootOrder: facts.config.startup?.order,
       ...reported,
       addresses: [...new Set([...fixed, ...reported.addresses])],
       macs: facts.macs,
@@ -168,11 +170,8 @@ async function readGuest(guest: GuestView, ha: boolean, deps: SurveyDeps): Promi
   }
 }
 
-function mainStorageOf({ mounts }: ConfigFacts['config']): string | undefined {
-  const volumes = mounts.filter(({ kind, backup }) => kind === 'volume' && backup);
-  const main =
-    volumes.find(({ key }) => key === 'rootfs') ??
-    volumes.toSorted((a, b) => (b.bytes ?? 0) - (a.bytes ?? 0))[0];
+function mainStorageOf(config: ConfigFacts['config']): string | undefined {
+  const main = mainDiskOf(config);
   return main === undefined ? undefined : storageOf(main.source);
 }
 

@@ -13,7 +13,7 @@ import { formatDuration } from '../../../../util/units.ts';
 import type { DoctorFacts, DoctorFinding, Subject } from '../facts.ts';
 import { finding, type ClusterContext, type GuestContext, type DoctorContext } from '../context.ts';
 import { longestScheduleGap } from './schedule.ts';
-import { listed } from '../../../../util/text.ts';
+import { listed, shellWord } from '../../../../util/text.ts';
 import {
   backupStoragesIn,
   backupStoragesText,
@@ -141,7 +141,7 @@ function checkDamagedBackups(
             about,
             `restores from ${listed(broken)} failed partway, so failovers no longer use ${broken.length === 1 ? 'this backup' : 'these backups'}`,
             'check the backup storage, then delete the damaged backups:',
-            broken.map((volid) => `pvesm free ${volid}`),
+            broken.map((volid) => `pvesm free ${shellWord(volid)}`),
           ),
         ]),
     ...(choice?.chosen == null || choice.doubt === null

@@ -5,6 +5,7 @@
 import type { Mount } from '../../../../model/cluster/guest-config.ts';
 import { listed } from '../../../../util/text.ts';
 import { formatSize } from '../../../../util/units.ts';
+import { shellQuote } from '../../../../system/sh.ts';
 
 export interface PassthroughDisks {
   /** `scsi1 (3.6 TiB) and scsi2 (3.6 TiB)` */
@@ -21,7 +22,7 @@ export function passthroughDisks(vmid: number, mounts: readonly Mount[]): Passth
     names: listed(disks.map(({ key, bytes }) => (bytes === null ? key : `${key} (${formatSize(bytes)})`))),
     commands: disks.map(({ key, source, options }) => {
       const rest = Object.entries(options).map(([name, value]) => `${name}=${value}`);
-      return `qm set ${vmid} --${key} '${[source, ...rest, 'backup=0'].join(',')}'`;
+      return `qm set ${vmid} --${key} ${shellQuote([source, ...rest, 'backup=0'].join(','))}`;
     }),
   };
 }

@@ -5,7 +5,7 @@
 import type { GuestKind } from '../../../../model/cluster/guest-kind.ts';
 import type { BackupView, StorageDefinition } from '../../../../model/cluster/storage.ts';
 import { archiveOf } from '../../../../model/cluster/volid.ts';
-import { listed } from '../../../../util/text.ts';
+import { listed, shellWord } from '../../../../util/text.ts';
 
 /** A backup storage as one cluster uses it. */
 export interface BackupDirectory {
@@ -63,8 +63,10 @@ export function dedicatedStorageId({
 export function addStorageCommands(storage: StorageDefinition, id: string, name: string): string[] {
   const { server = '', path = '', mountPoint, pbs, directory } = storage.location;
   if (pbs === undefined) {
-    const mounted = mountPoint === undefined ? '' : ` --is_mountpoint ${mountPoint}`;
-    return [`pvesm add dir ${id} --path ${path}/${name} --content backup --shared 1${mounted}`];
+    const mounted = mountPoint === undefined ? '' : ` --is_mountpoint ${shellWord(mountPoint)}`;
+    return [
+      `pvesm add dir ${id} --path ${shellWord(`${path}/${name}`)} --content backup --shared 1${mounted}`,
+    ];
   }
   const key = storage.encryptionKey === null ? undefined : `/etc/pve/priv/storage/${storage.storage}.enc`;
   const options = Object.entries({
@@ -72,7 +74,7 @@ export function addStorageCommands(storage: StorageDefinition, id: string, name:
     ...pbs,
     namespace: namespaceOf(directory, name),
     'encryption-key': key,
-  }).flatMap(([option, value]) => (value === undefined ? [] : [`--${option} ${shellQuote(value)}`]));
+  }).flatMap(([option, value]) => (value === undefined ? [] : [`--${option} ${shellWord(value)}`]));
   // Without a value, pvesm asks for the password.
   return [`pvesm add pbs ${id} ${options.join(' ')} --password`];
 }
@@ -86,15 +88,11 @@ export function createNamespaceCommands({ location }: StorageDefinition, name: s
     ':',
   );
   return [
-    `proxmox-backup-client namespace create ${namespaceOf(directory, name)} --repository ${shellQuote(repository)}`,
+    `proxmox-backup-client namespace create ${shellWord(namespaceOf(directory, name))} --repository ${shellWord(repository)}`,
   ];
 }
 
 /** Nested in the current namespace, so that its privileges apply. */
 function namespaceOf(directory: string, name: string): string {
   return [...directory.split('/').slice(1), name].join('/');
-}
-
-function shellQuote(word: string): string {
-  return /^[\w@:./-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
 }

@@ -16,7 +16,7 @@ const CLOCK_WARN_MS = 5_000;
 const CLOCK_FAIL_MS = 60_000;
 const OLDEST_SUPPORTED_MAJOR = 8;
 /** The newest Proxmox VE version on which measurements were taken. */
-const NEWEST_TESTED_VERSION = [9, 1] as const;
+const NEWEST_TESTED_VERSION = [9, 2] as const;
 
 export function checkClusters(context: DoctorContext): DoctorFinding[] {
   return context.clusters.flatMap((cluster) => {
@@ -113,7 +113,7 @@ function checkVersions({ view, facts }: ClusterContext, about: Subject): DoctorF
       finding(
         'version-unmeasured',
         about,
-        `ProxWarden was tested with Proxmox VE 8.4 and 9.1, not ${listed(fresh)}; ${fresh.every(isGuardTestedOn) ? 'it assumes the behavior of 9.1' : 'it does not rely on the autostart block, so a failover from a failed node needs failover.autostart: proxwarden'}`,
+        `ProxWarden was tested with Proxmox VE 8.4, 9.1 and 9.2, not ${listed(fresh)}; ${fresh.every(isGuardTestedOn) ? 'it assumes the behavior of 9.2' : 'it does not rely on the autostart block, so a failover from a failed node needs failover.autostart: proxwarden'}`,
       ),
     );
   return found;

@@ -3,7 +3,7 @@ import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
 import { requiredLevel } from '../../../../decide/proof/proof.ts';
 import { lowestEpochOf } from '../../../../decide/copies/next-copy.ts';
 import type { DoctorFinding, Subject } from '../facts.ts';
-import { fenceDeviceIds, switchesPower } from '../../../../model/inventory/fence.ts';
+import { fenceDeviceIds, switchesPower, type PowerOnSetting } from '../../../../model/inventory/fence.ts';
 import { unverifiedFences } from '../../../../decide/nodes/verified-fences.ts';
 import { hasMisreported, waitsForRehearsal } from '../../../../decide/nodes/wrong-plug.ts';
 import { isArmed } from '../../../../decide/nodes/watchdog.ts';
@@ -89,18 +89,35 @@ function checkPowerStates(
  * guests that have since moved.
  */
 function checkAutoPowerOn({ name: cluster, facts }: ClusterContext): DoctorFinding[] {
-  return Object.entries(facts.waking ?? {}).flatMap(([node, settings]) =>
-    settings.length === 0
-      ? []
-      : [
-          finding(
-            'fence-wakes',
-            nodeSubject(cluster, node),
-            `the plug switches on after every power outage (${listed(settings)}), even if the node was fenced; the node could then boot alone and start outdated copies of its guests`,
-            'set the plug to restore its last state after a power outage',
-          ),
-        ],
-  );
+  return Object.entries(facts.waking ?? {}).flatMap(([node, settings]) => {
+    const textOf = (wanted: PowerOnSetting['cause']): string =>
+      listed(settings.flatMap(({ cause, text }) => (cause === wanted ? [text] : [])));
+    const [timer, outage] = [textOf('timer'), textOf('outage')];
+    const about = nodeSubject(cluster, node);
+    return [
+      ...(timer === ''
+        ? []
+        : [
+            finding(
+              'fence-timer',
+              about,
+              `a timer switches the plug on again after it was switched off (${timer}); the node would not stay fenced, which cancels or blocks a failover`,
+              'turn off the auto-on timer in the settings of the plug',
+            ),
+          ]),
+      // If the other nodes have quorum, a node that gets power again and boots alone does no harm.
+      ...(outage === '' || facts.nodes.length > 2
+        ? []
+        : [
+            finding(
+              'fence-wakes',
+              about,
+              `the plug switches on after every power outage (${outage}), even if the node was fenced; the node could then boot alone and start outdated copies of its guests`,
+              'set the plug to restore its last state after a power outage (Tasmota: `PowerOnState 3` and `SetOption0 1`)',
+            ),
+          ]),
+    ];
+  });
 }
 
 /** Reports nodes that have no fence, but whose guests fail over only when the node is proven off. */

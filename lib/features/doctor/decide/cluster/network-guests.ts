@@ -9,15 +9,17 @@ import { probeHost } from '../../../../model/inventory/probe.ts';
 import { listed } from '../../../../util/text.ts';
 import { hostIn } from '../../../../util/url.ts';
 import { checkedAddresses } from '../../../../decide/canaries.ts';
-import { hostOfChannel, hostsOfFence } from '../dependencies/dependencies.ts';
+import { dependenciesOf, hostsOfFence } from '../dependencies/dependencies.ts';
 import type { DoctorFinding } from '../facts.ts';
 import { finding, type ClusterContext, type DoctorContext } from '../context.ts';
 
 /** A guest used as a canary is assumed to be one, since the gateway and the name server are the usual canaries. */
-export function checkNetworkGuests({ clusters, inventory }: DoctorContext): DoctorFinding[] {
-  const reported = inventory.notify.to.map(({ via }) => hostOfChannel(via));
+export function checkNetworkGuests({ clusters, inventory, facts }: DoctorContext): DoctorFinding[] {
+  const reported = dependenciesOf(inventory, {}, facts.network?.secretHosts).filter(
+    ({ kind }) => kind === 'notification',
+  );
   const losesNotifications =
-    reported.length > 0 && reported.every((host) => host !== null && (isHostname(host) || isPublic(host)));
+    reported.length > 0 && reported.every(({ host }) => isHostname(host) || isPublic(host));
   return clusters.flatMap((cluster) => {
     const names = [...new Set(requiredHosts(cluster.config).filter((host) => isHostname(host)))];
     const lost = [

@@ -5,6 +5,7 @@ import type { NotifyChannel } from '../../../../model/inventory/notify.ts';
 import { probeHost } from '../../../../model/inventory/probe.ts';
 import { hostIn } from '../../../../util/url.ts';
 import type { ClusterFacts } from '../facts.ts';
+import { getOwn } from '../../../../util/lists.ts';
 
 export interface Dependency {
   readonly kind: 'host' | 'qdevice' | 'endpoint' | 'fence' | 'storage' | 'canary' | 'notification';
@@ -16,12 +17,15 @@ export interface Dependency {
   readonly name: string;
   /** The host name or address; empty: the ProxWarden host, or a host that the inventory does not show. */
   readonly host: string;
+  /** The host is part of a secret URL, and is never printed. */
+  readonly isSecret?: boolean;
 }
 
 /** In the order in which a failover needs them. */
 export function dependenciesOf(
   inventory: Inventory,
   clusters: Readonly<Record<string, ClusterFacts>>,
+  secretHosts: Readonly<Record<string, string>> = {},
 ): Dependency[] {
   const ofClusters = Object.entries(clusters).flatMap(([cluster, { qdevice, storages }]) => {
     const { endpoints = [], nodes = {}, canaries = [] } = inventory.clusters[cluster] ?? {};
@@ -45,7 +49,8 @@ export function dependenciesOf(
       kind: 'notification',
       cluster: null,
       name,
-      host: hostOfChannel(via) ?? '',
+      host: getOwn(secretHosts, name) ?? hostOfChannel(via) ?? '',
+      isSecret: Object.hasOwn(secretHosts, name),
     })),
   ];
 }
@@ -69,7 +74,7 @@ export function hostsOfFence(fence: FenceConfig): string[] {
 }
 
 /** Null: the host is not known. */
-export function hostOfChannel(via: NotifyChannel): string | null {
+function hostOfChannel(via: NotifyChannel): string | null {
   switch (via.kind) {
     case 'email':
       return via.server.host;

@@ -1,12 +1,14 @@
 /** Reports the dependencies that fail with a node whose guests need them. Pure. */
 import { restoreStoragesIn } from '../../../../decide/copies/clusters-and-vmids.ts';
 import { finding, groupByNode, type DoctorContext, type GuestContext } from '../context.ts';
-import { lossAdvice, lossText, machineName } from './dependency-text.ts';
-import type { DoctorFinding, Subject } from '../facts.ts';
-import { isRestartedByHa, lossesWhile, type Loss } from './locate.ts';
+import { lossAdvice, lossText, machineName, unlocatedText } from './dependency-text.ts';
+import type { DoctorFacts, DoctorFinding, Subject } from '../facts.ts';
+import { isRestartedByHa, lossesWhile, unlocatedOn, type Loss } from './locate.ts';
 import { lossesWithNode } from '../predictions/node-failure.ts';
 import type { NotVerified } from '../not-verified.ts';
 import { backupStoragesIn } from '../../../../model/inventory/backup-storages.ts';
+import type { Target } from '../../../../model/inventory/inventory.ts';
+import type { Dependency } from './dependencies.ts';
 
 export function checkDependencies({ inventory, facts, clusters }: DoctorContext): DoctorFinding[] {
   return clusters.flatMap(({ name: cluster }) =>
@@ -44,23 +46,55 @@ export function checkDependencies({ inventory, facts, clusters }: DoctorContext)
 export function unverifiedDependencies({ inventory, facts, clusters }: DoctorContext): NotVerified[] {
   return clusters.flatMap(({ name: cluster }) =>
     [...guestsByNode(clusters, cluster)].flatMap(([node, guests]) => {
-      const doubts = lossesWhile(
+      const place = { cluster, node };
+      const withNode = lossesWhile(
         inventory,
         facts,
         (machine) => machine.cluster === cluster && machine.node === node,
-      ).filter(({ kind, machine }) => kind !== 'qdevice' && isRestartedByHa(facts, machine));
+      );
+      const restarted = withNode.filter(
+        ({ kind, machine }) => kind !== 'qdevice' && isRestartedByHa(facts, machine),
+      );
+      const unlocated = unlocatedOn(inventory, facts, place).filter(
+        ({ kind, name }) => !withNode.some((loss) => loss.kind === kind && loss.name === name),
+      );
+      const doubts = [
+        ...restarted.map((loss) => ({
+          ...loss,
+          text: `${lossText(loss)}; the prediction assumes that Proxmox HA restarts ${machineName(loss.machine)}`,
+        })),
+        ...unlocated.map((each) => ({ ...each, text: unlocatedText(each, node) })),
+        ...foreignMounts(facts, place),
+      ];
+      // One target that is known to work is enough.
+      const alertsInDoubt =
+        [...withNode, ...unlocated].filter(({ kind }) => kind === 'notification').length ===
+        inventory.notify.to.length;
       return guests.flatMap((context) =>
         doubts
-          .filter((loss) => needs(context, loss, doubts))
-          .map((loss) => ({
-            cluster,
-            container: context.guest.name,
-            key: loss.kind,
-            text: `${lossText(loss)}; the prediction assumes that Proxmox HA restarts ${machineName(loss.machine)}`,
-          })),
+          .filter((doubt) =>
+            doubt.kind === 'notification' ? alertsInDoubt : needs(context, doubt, [...withNode, ...doubts]),
+          )
+          .map(({ kind, text }) => ({ cluster, container: context.guest.name, key: kind, text })),
       );
     }),
   );
+}
+
+/** Shared directories that something else than Proxmox VE mounts, so that the API does not show their server. */
+function foreignMounts(
+  { clusters }: DoctorFacts,
+  { cluster, node }: Target,
+): (Dependency & { text: string })[] {
+  return (clusters[cluster]?.storages ?? [])
+    .filter(({ type, shared, location }) => type === 'dir' && shared && location.mountPoint !== undefined)
+    .map(({ storage }) => ({
+      kind: 'storage',
+      cluster,
+      name: storage,
+      host: '',
+      text: `storage ${storage} is mounted outside of Proxmox VE; the prediction assumes that its server does not run on ${node}`,
+    }));
 }
 
 /** The protected guests that are in a cluster now, including those of other clusters. */
@@ -69,7 +103,11 @@ function guestsByNode(clusters: DoctorContext['clusters'], cluster: string): Map
   return groupByNode(all.filter(({ isProtected, at }) => isProtected && at?.cluster === cluster));
 }
 
-function needs({ guest, at }: GuestContext, { kind, cluster, name }: Loss, lost: readonly Loss[]): boolean {
+function needs(
+  { guest, at }: GuestContext,
+  { kind, cluster, name }: Dependency,
+  lost: readonly Dependency[],
+): boolean {
   if (at === null || kind === 'notification' || kind === 'canary') return false;
   if (kind === 'fence') return cluster === at.cluster && name === at.node;
   if (kind !== 'storage' || cluster === null) return true;

@@ -1,6 +1,8 @@
 /** Describes a dependency that fails with a node, and the fix. Pure. */
 import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
-import type { Loss, Machine } from './locate.ts';
+import type { Loss, Machine, Unlocated } from './locate.ts';
+import type { Dependency } from './dependencies.ts';
+import { listed } from '../../../../util/text.ts';
 
 export function lossText(loss: Loss): string {
   const { role, machine } = loss;
@@ -14,11 +16,21 @@ export function lossText(loss: Loss): string {
   return `${subjectOf(loss)} ${relation} ${where}`;
 }
 
+export function unlocatedText(unlocated: Unlocated, node: string): string {
+  const { why, candidates } = unlocated;
+  const reason = {
+    'unknown-host': 'is a program, or its URL cannot be read',
+    unresolved: 'has a name that the ProxWarden host cannot resolve',
+    unmatched: `may be ${listed(candidates.map(machineName))}`,
+  }[why];
+  return `${subjectOf(unlocated)} ${reason}; the prediction assumes that it does not fail with ${node}`;
+}
+
 export function machineName({ guest, node }: Machine): string {
   return guest === null ? node : `${guest.name} (${guestLabel(guest)})`;
 }
 
-function subjectOf({ kind, name, host }: Loss): string {
+function subjectOf({ kind, name, host, isSecret }: Dependency): string {
   return {
     host: 'ProxWarden',
     qdevice: `the QDevice (${host})`,
@@ -26,7 +38,7 @@ function subjectOf({ kind, name, host }: Loss): string {
     fence: `the fence device of ${name} (${host})`,
     storage: `the server of storage ${name} (${host})`,
     canary: `the canary ${name}`,
-    notification: `the notification target ${name} (${host})`,
+    notification: `the notification target ${name}${isSecret === true || host === '' ? '' : ` (${host})`}`,
   }[kind];
 }
 
@@ -36,7 +48,7 @@ export function lossAdvice({ kind, role, host, machine: { node } }: Loss): strin
   if (role === 'gateway')
     return kind === 'notification'
       ? `add a notification target in the local network that does not run on ${node}, such as your own ntfy server`
-      : `connect the ProxWarden host directly to the network of ${host}`;
+      : `connect ${kind === 'storage' || kind === 'qdevice' ? 'the nodes' : 'the ProxWarden host'} directly to the network of ${host}`;
   return {
     host: 'run ProxWarden on a machine outside the cluster, such as a Raspberry Pi or the NAS',
     qdevice: 'run corosync-qnetd on a machine outside the cluster',

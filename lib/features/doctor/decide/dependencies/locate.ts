@@ -1,10 +1,13 @@
 /** Finds the guest or node that provides a dependency, and the dependencies that fail with a node. Pure. */
 import { haSid, type GuestRef } from '../../../../model/cluster/guest-kind.ts';
-import type { Inventory } from '../../../../model/inventory/inventory.ts';
+import type { Inventory, Target } from '../../../../model/inventory/inventory.ts';
 import type { HostRoute } from '../../../../model/runtime.ts';
-import { isLoopback } from '../../../../util/address.ts';
+import { isInNetwork, isLoopback, isPublic } from '../../../../util/address.ts';
 import { dependenciesOf, type Dependency } from './dependencies.ts';
 import type { DoctorFacts } from '../facts.ts';
+import { addressesOfNode } from './addresses.ts';
+import { probeHost } from '../../../../model/inventory/probe.ts';
+import { isIP } from 'node:net';
 import { hostIn } from '../../../../util/url.ts';
 
 /** A node, or a running guest on it. */
@@ -20,6 +23,8 @@ export interface Machine {
 export interface NetworkFacts {
   /** From the ProxWarden host to each dependency, and to the name servers and gateways on the way. */
   readonly routes: Readonly<Record<string, HostRoute>>;
+  /** The hosts of the notification targets whose URL is a secret, by their names. */
+  readonly secretHosts?: Readonly<Record<string, string>>;
   /** All running guests whose config could be read, protected or not. */
   readonly guests: readonly Machine[];
 }
@@ -62,21 +67,8 @@ export function lossesWhile(
   facts: DoctorFacts,
   isDown: (machine: Machine) => boolean,
 ): Loss[] {
-  const { routes = {}, guests = [] } = facts.network ?? {};
-  const nodes = Object.entries(facts.clusters).flatMap(([cluster, own]) =>
-    own.nodes.map(({ name, ip }) => ({
-      cluster,
-      node: name,
-      guest: null,
-      // A stand-alone node may report another address than the one at which it is used.
-      addresses: [
-        ...(ip === null ? [] : [ip]),
-        ...(own.nodes.length === 1 ? (inventory.clusters[cluster]?.endpoints ?? []).map(hostIn) : []),
-      ],
-      macs: [],
-    })),
-  );
-  const machines: readonly Machine[] = [...nodes, ...guests];
+  const { routes = {}, secretHosts } = facts.network ?? {};
+  const machines = machinesOf(inventory, facts);
   const failed = machines.filter(isDown);
   const down = (identity: Identity, role: Loss['role']): Cause | null => {
     // In a large fleet, searching the failed machines first rules out nearly everything.
@@ -93,17 +85,98 @@ export function lossesWhile(
     if (first === null || others.includes(null)) return null;
     return first.role === 'provider' ? { ...first, role: 'name-server' } : first;
   };
-  const causeOf = ({ kind, host }: Dependency): Cause | null => {
+  // The nodes' routes and name servers may differ from this machine's.
+  const fromNodes = (cluster: string | null, host: string): Cause | null => {
+    const nodes = facts.clusters[cluster ?? '']?.nodes ?? [];
+    const named = failed.find(
+      (machine) =>
+        machine.guest === null &&
+        machine.cluster === cluster &&
+        // At a loopback address, each node reaches only its own server.
+        (isLoopback(host) || (routes[host]?.address == null && host.split('.')[0] === machine.node)),
+    );
+    if (named !== undefined) return { role: 'provider', machine: named };
+    const [address = ''] = at(host).addresses;
+    const networks = nodes.flatMap(({ network }) => network ?? []);
+    const isRouted =
+      isIP(address) !== 0 && !networks.some(({ cidrs }) => cidrs.some((cidr) => isInNetwork(address, cidr)));
+    const gateway = networks.flatMap(({ gateways }) => gateways).find((each) => isIP(each) === isIP(address));
+    return (
+      down(at(host), 'provider') ?? (isRouted && gateway !== undefined ? down(at(gateway), 'gateway') : null)
+    );
+  };
+  const causeOf = ({ kind, cluster, host }: Dependency): Cause | null => {
     if (kind === 'host') return hasOtherHost(facts) ? null : down(facts.runner, 'provider');
-    // The nodes reach these, and their routes and name servers may differ from this machine's.
-    if (kind === 'storage' || kind === 'qdevice') return down(at(host), 'provider');
+    if (kind === 'storage' || kind === 'qdevice') return fromNodes(cluster, host);
     const cause = onRoute(host) ?? onLookup(host);
     // A node's own API is part of the node.
     return kind === 'endpoint' && cause?.role === 'provider' && cause.machine.guest === null ? null : cause;
   };
-  return dependenciesOf(inventory, facts.clusters).flatMap((dependency) => {
+  return dependenciesOf(inventory, facts.clusters, secretHosts).flatMap((dependency) => {
     const cause = causeOf(dependency);
     return cause === null ? [] : [{ ...dependency, ...cause }];
+  });
+}
+
+/** The nodes and the running guests. A guest that reports no address has those of its checks. */
+function machinesOf(inventory: Inventory, { clusters, network, state }: DoctorFacts): Machine[] {
+  const nodes = Object.entries(clusters).flatMap(([cluster, own]) =>
+    own.nodes.map((node) => ({
+      cluster,
+      node: node.name,
+      guest: null,
+      // A stand-alone node may report another address than the one at which it is used.
+      addresses: [
+        ...addressesOfNode(node),
+        ...(own.nodes.length === 1 ? (inventory.clusters[cluster]?.endpoints ?? []).map(hostIn) : []),
+      ],
+      macs: [],
+    })),
+  );
+  const checksOf = ({ cluster, guest }: Machine): string[] =>
+    Object.values(inventory.guests)
+      .filter((entry) => {
+        const current = state.containers[entry.name]?.current ?? entry;
+        return current.cluster === cluster && current.vmid === guest?.vmid;
+      })
+      .flatMap(({ checks }) => checks.map(probeHost).filter((host) => isIP(host) !== 0));
+  const guests = (network?.guests ?? []).map((machine) =>
+    machine.addresses.length > 0 ? machine : { ...machine, addresses: checksOf(machine) },
+  );
+  return [...nodes, ...guests];
+}
+
+/** A dependency that may fail with a node. `candidates`: the guests there that could be its host. */
+export interface Unlocated extends Dependency {
+  readonly why: 'unknown-host' | 'unresolved' | 'unmatched';
+  readonly candidates: readonly Machine[];
+}
+
+/** The storage servers and notification targets that are not known to be independent of a node, nor to fail with it. */
+export function unlocatedOn(
+  inventory: Inventory,
+  facts: DoctorFacts,
+  { cluster, node }: Target,
+): Unlocated[] {
+  const { routes = {}, secretHosts } = facts.network ?? {};
+  const machines = machinesOf(inventory, facts);
+  const here = machines.filter((machine) => machine.cluster === cluster && machine.node === node);
+  return dependenciesOf(inventory, facts.clusters, secretHosts).flatMap((dependency): Unlocated[] => {
+    const { kind, host } = dependency;
+    if ((kind !== 'storage' && kind !== 'notification') || isLoopback(host)) return [];
+    if (host === '') return [{ ...dependency, why: 'unknown-host', candidates: [] }];
+    const identity = identityOf(host, routes[host]);
+    const [address = ''] = identity.addresses;
+    // Only the nodes need a storage's name, so they may resolve one that this machine does not.
+    if (isIP(address) === 0)
+      return kind === 'storage' ? [{ ...dependency, why: 'unresolved', candidates: [] }] : [];
+    if (isPublic(address) || locate(machines, identity) !== null) return [];
+    const candidates = here.filter(
+      ({ guest, addresses, macs }) =>
+        addresses.includes(address) ||
+        (guest !== null && addresses.length === 0 && macs.length > 0 && identity.macs.length === 0),
+    );
+    return candidates.length === 0 ? [] : [{ ...dependency, why: 'unmatched', candidates }];
   });
 }
 

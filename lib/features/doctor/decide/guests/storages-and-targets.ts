@@ -9,6 +9,8 @@ import { counted, listed } from '../../../../util/text.ts';
 import { finding, type ClusterContext, type GuestContext, type DoctorContext } from '../context.ts';
 import { backupStoragesIn, hasSeveralStorages } from '../../../../model/inventory/backup-storages.ts';
 import { isHostDown } from '../../../../decide/backups/storages.ts';
+import { lowStorages } from '../../../../decide/target/low-space.ts';
+import type { ClusterView } from '../../../../model/cluster/observation.ts';
 
 /** Warn when fewer vmids than this are free, before a move runs out of them. */
 const VMIDS_LOW = 3;
@@ -23,7 +25,16 @@ export function checkStoragesAndTargets(context: DoctorContext): DoctorFinding[]
             .filter((c) => c.isProtected && c.at !== null)
             .flatMap((c) => checkTargets(cluster, c, context)),
           ...checkUnlistedHomes(cluster),
+          ...checkLowSpace(cluster.view),
         ],
+  );
+}
+
+function checkLowSpace(view: ClusterView): DoctorFinding[] {
+  const hasDisks = ({ node, storage }: StorageView): boolean =>
+    view.details.some((detail) => detail.node === node && detail.storages?.includes(storage) === true);
+  return lowStorages(view, { hasDisks }).map(({ storage, text, fix }) =>
+    finding('storage-low', { cluster: view.cluster, kind: 'storage', name: storage }, text, fix),
   );
 }
 

@@ -10,6 +10,7 @@ import type { Simulation } from './simulate.ts';
 import { withConfirmation } from '../../../../decide/nodes/simulate-confirmation.ts';
 import { ruleOf } from '../../../../model/gate-rules.ts';
 import { INTERNAL } from '../../../../model/internal.ts';
+import { shellWord } from '../../../../util/text.ts';
 
 export type ManualOutcome = Pick<
   Consequence,
@@ -88,7 +89,7 @@ function manualFailoverCommand(name: string, { backup }: FailoverRequest): strin
   const loss =
     backup === undefined
       ? ''
-      : ` --backup ${backup.volid} --accept-data-loss ${Math.ceil(backup.acceptAgeMs / 3_600_000)}h`;
+      : ` --backup ${shellWord(backup.volid)} --accept-data-loss ${Math.ceil(backup.acceptAgeMs / 3_600_000)}h`;
   return `proxwarden failover ${name}${loss}`;
 }
 

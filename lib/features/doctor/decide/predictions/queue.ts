@@ -1,12 +1,16 @@
 /** Estimates when the guests of a failed node recover, queued as the limits require. Pure. */
 import type { Limits } from '../../../../model/inventory/inventory.ts';
 import type { RecoveryEstimate } from '../../../../decide/times/estimates.ts';
+import { BOOT_ORDER_WAIT_MAX_MS, startsBefore } from '../../../../decide/target/boot-order.ts';
+import type { Startup } from '../../../../model/cluster/guest-config.ts';
 
 const HOUR_MS = 3_600_000;
 
 /** A guest in the queue. Times are milliseconds since the node failed, or since the operator's confirmation. */
 export interface QueuedFailover {
   readonly container: string;
+  readonly priority?: number;
+  readonly startup?: Startup | undefined;
   /** A manual request does not count toward the limits. It starts as soon as a restore slot is free. */
   readonly manual: boolean;
   /**
@@ -35,6 +39,7 @@ export function estimateRecoveryTimes(
 ): ReadonlyMap<string, number> {
   const begun: RunningFailover[] = [];
   const found = new Map<string, number>();
+  const started: { readonly priority: number; readonly startup: Startup; readonly until: number }[] = [];
   const never = Math.min(limits.failoversPerRun, limits.failoversPerHour) === 0;
   for (const turn of turns) {
     const { container, manual, alone, noticedMs, target, storage, way } = turn;
@@ -48,7 +53,16 @@ export function estimateRecoveryTimes(
     )
       at = next;
     begun.push({ at, until: at + way.restoreMs, target, storage, alone });
-    found.set(container, at + way.restoreMs + way.answerMs);
+    const { priority = 0, startup } = turn;
+    const ready = at + way.restoreMs;
+    const earlier =
+      way.restoreMs === 0 ? [] : started.filter((other) => startsBefore(other, { priority, startup }));
+    const start = Math.min(
+      Math.max(ready, ...earlier.map(({ until }) => until)),
+      ready + BOOT_ORDER_WAIT_MAX_MS,
+    );
+    if (startup !== undefined) started.push({ priority, startup, until: start + way.answerMs });
+    found.set(container, start + way.answerMs);
   }
   return found;
 }

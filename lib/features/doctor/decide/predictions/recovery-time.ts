@@ -7,6 +7,7 @@ import { estimateRecoveryTimes, type QueuedFailover } from './queue.ts';
 import type { Consequence } from './consequences.ts';
 import type { DoctorFacts } from '../facts.ts';
 import { addTo } from '../../../../util/lists.ts';
+import { byRecoveryOrder } from '../../../../decide/target/boot-order.ts';
 
 export interface RecoveryTime {
   /** Milliseconds since the node failed; for a manual failover, since the operator's confirmation. */
@@ -32,8 +33,11 @@ export function withRecoveryTimes(
   const estimates = new Map<Consequence, QueuedFailover['way']>();
   // A manual failover starts when the operator confirms it.
   const keyOf = ({ cluster, node, outcome }: Consequence): string => `${cluster}/${node} ${outcome}`;
-  const priorityOf = ({ container }: Consequence): number => inventory.guests[container]?.priority ?? 0;
-  for (const consequence of found.toSorted((a, b) => priorityOf(a) - priorityOf(b))) {
+  const orderOf = ({ container, action }: Consequence) => ({
+    priority: inventory.guests[container]?.priority ?? 0,
+    startup: action?.startup,
+  });
+  for (const consequence of found.toSorted((a, b) => byRecoveryOrder(orderOf(a), orderOf(b)))) {
     const guest = inventory.guests[consequence.container];
     if (consequence.event !== 'node-dies' || consequence.action === null || guest === undefined) continue;
     const { target, from, takes, volid } = consequence.action;
@@ -48,6 +52,7 @@ export function withRecoveryTimes(
     const everyMs = Math.max(guest.intervalMs, pollIntervalMs);
     addTo(turns, keyOf(consequence), {
       container: consequence.container,
+      ...orderOf(consequence),
       manual,
       alone: consequence.twoCopies,
       noticedMs: manual ? 0 : detectionMs(guest, everyMs),

@@ -7,7 +7,7 @@ import { messageOf, rethrowUnlessRequestFailed } from '../../../../util/errors.t
 import { backupJobPlanText } from '../../install/backup-job-text.ts';
 import { planBackupJob, type PlannedBackupJob } from '../../install/backup-job.ts';
 import type { PveApi } from '../../../../pve/api.ts';
-import { listed } from '../../../../util/text.ts';
+import { listed, shellWord } from '../../../../util/text.ts';
 import { askYesNo } from '../../../../cli/terminal/prompt.ts';
 import { surveyForBackupJob, type BackupJobRequest } from './backup-survey.ts';
 import type { InitContext } from './types.ts';
@@ -46,7 +46,9 @@ export async function offerBackupJob(
     if (offer.asRoot === null || !(await confirmJob(job, plan.free !== null, offer, context))) {
       log('To do this later, run as root on a node:');
       for (const volid of job.protect)
-        log(`  \`pvesh set /nodes/${node}/storage/${offer.storage}/content/${volid} --protected 1\``);
+        log(
+          `  \`pvesh set ${shellWord(`/nodes/${node}/storage/${offer.storage}/content/${volid}`)} --protected 1\``,
+        );
       log(`  \`${jobCommand(job.change)}\``);
       return false;
     }

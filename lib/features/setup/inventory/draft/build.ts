@@ -108,6 +108,9 @@ function draftGuest(
   return {
     name: options.nameOf.get(guest.vmid) ?? `ct-${guest.vmid}`,
     vmid: guest.vmid,
+    // Guests without an order start last, and have the default priority of 100. A failover orders equal ones itself.
+    priority:
+      guest.bootOrder === undefined || guest.bootOrder >= 100 ? undefined : Math.max(guest.bootOrder, 1),
     ...storedKind(guest),
     node: guest.node,
     mode,

@@ -30,6 +30,7 @@ export interface DraftGuest {
   readonly node: string;
   /** `off`: the guest was not running, or has no address that could be checked. */
   readonly mode: 'off' | 'observe' | null;
+  readonly priority?: number | undefined;
   readonly nodes: readonly string[];
   readonly checks: readonly ProposedCheck[];
   /** Given only if the derived vmids are taken. */
@@ -108,6 +109,8 @@ export interface SurveyedGuest {
   /** Why the guest's configuration could not be read; null: it was. */
   readonly problem: string | null;
   readonly onboot: boolean;
+  /** The `order` of its `startup`. */
+  readonly bootOrder?: number | undefined;
   /** The storage of its root disk, or of a VM's largest disk. */
   readonly storage?: string | undefined;
   readonly addresses: readonly string[];

@@ -229,6 +229,7 @@ function guestEntry(guest: DraftGuest, { backupStorage, restoreStorage }: Draft)
   return {
     vmid: guest.vmid,
     ...(guest.mode === null ? {} : { mode: guest.mode }),
+    ...(guest.priority === undefined ? {} : { priority: guest.priority }),
     ...(guest.nodes.length === 0 ? {} : { nodes: guest.nodes }),
     ...(guest.checks.length === 0 ? {} : { checks: guest.checks.map((check: ProposedCheck) => check.check) }),
     ...(backups === undefined ? {} : { backup: { storage: backups.storage } }),

@@ -1,4 +1,4 @@
-/** Reads the paths that vzdump excludes from containers' backups, and adds them to the configs. Read-only. */
+/** Adds what only a guest's node knows about its backups: the paths that they exclude, and their unpacked size. Read-only. */
 import { excludedFromBackup } from '../decide/target/omissions.ts';
 import { parseBackupNotes } from '../decide/backups/notes.ts';
 import type { ArchivedConfig } from '../model/cluster/guest-config.ts';
@@ -9,6 +9,7 @@ import type { State } from '../model/state/state.ts';
 import { rethrowUnlessRequestFailed } from '../util/errors.ts';
 import { once } from '../util/once.ts';
 import { NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
+import { withUnpackedSize } from '../decide/target/unpacked-size.ts';
 
 /** Returns a reader for the nodes of a view. What can't be read keeps its `known` value. */
 export function exclusionReader(
@@ -35,15 +36,16 @@ export function exclusionReader(
 }
 
 /**
- * Sets `excluded` in the config of each backup, and in each guest's own config for a backup that ProxWarden would
- * create now. A node that is down has the settings that it had last.
+ * Completes each backup, and each guest's own config for a backup that ProxWarden would create now. A node that is down
+ * has the facts that it had last.
  */
-export function addExclusions(observation: Observation, { nodeVersions }: Pick<State, 'nodeVersions'>): void {
-  const exclusionsOf = (cluster: string, node: string): Exclusions | undefined =>
-    (
-      observation.clusters[cluster]?.nodes.find(({ name }) => name === node)?.version ??
-      nodeVersions[`${cluster}/${node}`]
-    )?.exclusions;
+export function addBackupFacts(
+  observation: Observation,
+  { nodeVersions }: Pick<State, 'nodeVersions'>,
+): void {
+  const factsOf = (cluster: string, node: string): State['nodeVersions'][string] | undefined =>
+    observation.clusters[cluster]?.nodes.find(({ name }) => name === node)?.version ??
+    nodeVersions[`${cluster}/${node}`];
   const add = (config: ArchivedConfig, excluded: NonNullable<ArchivedConfig['excluded']>): ArchivedConfig =>
     excluded.length === 0 || config.vm !== undefined ? config : { ...config, excluded };
   const views = Object.values(observation.clusters);
@@ -51,7 +53,7 @@ export function addExclusions(observation: Observation, { nodeVersions }: Pick<S
     for (const detail of view.details)
       detail.config = add(
         detail.config,
-        excludedFromBackup(exclusionsOf(view.cluster, detail.node), detail, null),
+        excludedFromBackup(factsOf(view.cluster, detail.node)?.exclusions, detail, null),
       );
   observation.backups = observation.backups.map((backup) => {
     const { archived, vmid, cluster, storage, notes } = backup;
@@ -61,7 +63,11 @@ export function addExclusions(observation: Observation, { nodeVersions }: Pick<S
       .flatMap((view) => guestsAt(view, vmid).map(({ node }) => ({ cluster: view.cluster, node, vmid })));
     if (archived === null || source === undefined) return backup;
     const byJobOn = parseBackupNotes(notes) === null ? storage : null;
-    const excluded = excludedFromBackup(exclusionsOf(source.cluster, source.node), source, byJobOn);
-    return { ...backup, archived: { ...archived, config: add(archived.config, excluded) } };
+    const { exclusions, unpacked } = factsOf(source.cluster, source.node) ?? {};
+    const excluded = excludedFromBackup(exclusions, source, byJobOn);
+    return {
+      ...withUnpackedSize(backup, unpacked?.guests),
+      archived: { ...archived, config: add(archived.config, excluded) },
+    };
   });
 }

@@ -1,0 +1,25 @@
+/** Orders guests by the inventory's `priority` and by the `startup` of their configs. Pure. */
+import type { Startup } from '../../model/cluster/guest-config.ts';
+
+/** After this time a copy starts although an earlier guest has not: a late start is better than none. */
+export const BOOT_ORDER_WAIT_MAX_MS = 600_000;
+
+interface Ordered {
+  readonly priority: number;
+  readonly startup?: Startup | undefined;
+}
+
+/** As in Proxmox VE, guests without an order come last. */
+function orderOf({ startup }: Ordered): number {
+  return startup?.order ?? Number.MAX_SAFE_INTEGER;
+}
+
+/** The order in which guests get their restores. */
+export function byRecoveryOrder(a: Ordered, b: Ordered): number {
+  return a.priority - b.priority || orderOf(a) - orderOf(b);
+}
+
+/** Whether `later` waits for the start of `earlier`. Where the inventory contradicts the configs, it wins. */
+export function startsBefore(earlier: Ordered, later: Ordered): boolean {
+  return orderOf(earlier) < orderOf(later) && earlier.priority <= later.priority;
+}

@@ -1,0 +1,49 @@
+/** Finds the storages on which guests are about to run out of space. Pure. */
+import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { StorageView } from '../../model/cluster/storage.ts';
+import { formatSize } from '../../util/units.ts';
+import { freeSpaceReserve } from './disk-space.ts';
+
+/** These types contain little else than guests' disks, which take their space only when they are written. */
+const POOL_TYPES: readonly string[] = ['lvmthin', 'zfspool', 'btrfs', 'rbd'];
+/** A storage that was reported stays so until it has this multiple of its reserve, so that its alert does not flap. */
+const RECOVERY_FACTOR = 1.25;
+
+export interface LowStorage {
+  readonly storage: string;
+  /** `local-lvm on pve2`; a shared storage has no node. */
+  readonly place: string;
+  readonly text: string;
+  readonly fix: string;
+}
+
+interface LowSpaceOptions {
+  /** Whether a storage of another type is known to contain guests' disks. */
+  readonly hasDisks?: (storage: StorageView) => boolean;
+  readonly wasLow?: (place: string) => boolean;
+}
+
+/** The pools below their reserve, on nodes with running guests. */
+export function lowStorages(view: ClusterView, { hasDisks, wasLow }: LowSpaceOptions = {}): LowStorage[] {
+  const online = new Set(view.nodes.flatMap(({ name, online: isOnline }) => (isOnline ? [name] : [])));
+  const hosts = new Set(view.guests.flatMap(({ node, status }) => (status === 'running' ? [node] : [])));
+  const found = view.storages.flatMap((each): LowStorage[] => {
+    const { storage, node, shared, active, content, type, total, used } = each;
+    const isPool =
+      POOL_TYPES.includes(type ?? '') && content.some((kind) => kind === 'rootdir' || kind === 'images');
+    if (!active || total === null || used === null || !online.has(node) || !hosts.has(node)) return [];
+    if (!isPool && hasDisks?.(each) !== true) return [];
+    const place = shared ? storage : `${storage} on ${node}`;
+    const [free, reserve] = [Math.max(total - used, 0), freeSpaceReserve(each)];
+    if (free >= reserve * (wasLow?.(place) === true ? RECOVERY_FACTOR : 1)) return [];
+    return [
+      {
+        storage,
+        place,
+        text: `${place} has only ${formatSize(free)} free (its reserve is ${formatSize(reserve)}); once it is full, its guests cannot write`,
+        fix: `free space or enlarge the storage; on ${node}, \`pvesm list ${storage}\` shows its disks`,
+      },
+    ];
+  });
+  return [...new Map(found.map((low) => [low.place, low])).values()];
+}

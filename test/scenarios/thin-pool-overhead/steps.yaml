@@ -1,0 +1,11 @@
+- cron
+- expect no finding restore-loses
+- run failover web --planned
+- expect running web on pve3
+- expect no finding storage-low
+- a pool may run full
+- fill local on pve3
+- wait 20s
+- cron
+- expect mail /local on pve3 is almost full/
+- expect finding storage-low

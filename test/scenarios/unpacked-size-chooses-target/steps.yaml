@@ -1,0 +1,11 @@
+- cron
+- back up 101 on nas
+- wait 2m
+- cron
+- back up 101 on nas
+- wait 2m
+- expect audit web automatic
+- kill pve1
+- cron 5
+- expect running web on pve3
+- expect 1 calls of /POST .*lxc( |$)/
