@@ -4,6 +4,7 @@ import { chooseBackup, type BackupRules } from '../../lib/decide/backups/choose.
 import type { BackupView } from '../../lib/model/cluster/storage.ts';
 import { archivedOf, at, backupOf, containerOf, HOUR, copyOf, lineOf, MAC, MINUTE, NOW } from './parts.ts';
 import { fc } from '../seeded.ts';
+import { keptArchiveNotes } from '../../lib/model/copies/kept-archive.ts';
 
 function rules(patch: Partial<BackupRules> = {}): BackupRules {
   return { guest: containerOf(), current: copyOf(), macs: [MAC], now: NOW, ...patch };
@@ -20,6 +21,16 @@ test('chooses the newest usable backup, and rejects the others as older', () => 
     [120, 180].map((m) => `nas:backup/ct101-${m}min: older than nas:backup/ct101-60min`),
   );
   assert.equal(tooOld, null);
+});
+
+test('never chooses or offers a kept archive, unless an operator names it', () => {
+  const kept = backupOf({ minutes: 10, notes: keptArchiveNotes('dns', copyOf()) });
+  assert.equal(
+    chooseBackup([kept, backupOf({ minutes: 60 })], rules()).chosen?.volid,
+    'nas:backup/ct101-60min',
+  );
+  assert.equal(chooseBackup([kept], rules({ now: NOW + 48 * HOUR })).tooOld, null);
+  assert.equal(chooseBackup([kept], rules({ named: { volid: kept.volid, acceptAgeMs: 0 } })).chosen, kept);
 });
 
 test('accepts a copy’s backup that is listed an hour before the copy, as daylight saving time ends', () => {

@@ -5,9 +5,10 @@ import {
   keptArchivesKey,
   recordedArchives,
 } from '../../model/copies/kept-archive.ts';
-import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { Copy } from '../../model/decision.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { backupStoragesIn } from '../../model/inventory/backup-storages.ts';
-import { listBackupsViaNodes, nodesWithStorage } from '../../observe/backups.ts';
+import { listBackupsViaNodes } from '../../observe/backups.ts';
 import { archiveOf, storageOf } from '../../model/cluster/volid.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -22,20 +23,21 @@ export interface KeptArchive {
 
 /**
  * Lists the guest's kept archives that are still protected, and corrects the record for the storages that it could
- * read. An archive whose notes an operator has replaced is known from the record. Throws PveError.
+ * read. An archive whose notes an operator has replaced is known from the record. `nodesOf`: the nodes that
+ * can list a storage. Throws PveError.
  */
 export async function findKeptArchives(
   context: ActContext,
   guest: ProtectedGuest,
-  view: ClusterView | undefined,
+  nodesOf: (storage: string) => readonly string[],
 ): Promise<KeptArchive[]> {
   const api = context.apis.get(guest.cluster);
-  if (api === undefined || view === undefined) return [];
+  if (api === undefined) return [];
   const recorded = recordedArchives(context.state.read(), guest.name);
   const found: KeptArchive[] = [];
   const gone: string[] = [];
   for (const storage of new Set([...backupStoragesIn(guest, guest.cluster), ...recorded.map(storageOf)])) {
-    const { nodes } = nodesWithStorage(view, storage);
+    const nodes = nodesOf(storage);
     if (nodes.length === 0) continue;
     const { node, listed } = await listBackupsViaNodes(api, nodes, storage, context.signal, {
       patient: true,
@@ -55,6 +57,23 @@ export async function findKeptArchives(
       ...added,
     ]);
   return found;
+}
+
+/** Corrects the record of a guest that has failed back: the state may have been lost, or an archive deleted. */
+export async function refreshKeptArchives(
+  context: ActContext,
+  guest: ProtectedGuest,
+  current: Copy,
+): Promise<void> {
+  const hasReturned = current.epoch > 0 && current.vmid === guest.vmid;
+  if (!hasReturned && recordedArchives(context.state.read(), guest.name).length === 0) return;
+  try {
+    await findKeptArchives(context, guest, () => [current.node]);
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, context.signal);
+    const text = `cannot list the kept archives: ${messageOf(error)}`;
+    context.reporter.report({ kind: 'note', level: 'debug', container: guest.name, text });
+  }
 }
 
 export function recordKeptArchive(context: OperationContext, volid: string): Promise<void> {

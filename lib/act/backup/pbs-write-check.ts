@@ -37,7 +37,22 @@ export async function pbsAcceptsBackups(
   }
 }
 
-export async function isPbsStorage(
+/** The first version with that mode. Earlier ones reject its parameter. */
+const METADATA_MODE_SINCE = '8.2.4';
+
+/** Whether the node's /etc/vzdump.conf can make this backup use metadata mode. Throws PveError. */
+export async function mayUseMetadataMode(
+  context: OperationContext,
+  { cluster, node, type }: Pick<Copy, 'cluster' | 'node' | 'type'>,
+  storage: string,
+): Promise<boolean> {
+  const { apis, signal } = context;
+  if (type === 'qemu' || !(await isPbsStorage(context, cluster, storage))) return false;
+  const version = await apis.get(cluster)?.inspect.nodeVersion(node, { signal });
+  return (version ?? '').localeCompare(METADATA_MODE_SINCE, 'en', { numeric: true }) >= 0;
+}
+
+async function isPbsStorage(
   { apis, signal }: OperationContext,
   cluster: string,
   id: string,

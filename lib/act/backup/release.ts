@@ -15,6 +15,7 @@ import type { ActContext } from '../operation/context.ts';
 import { beginManualOperation, endManualOperation } from '../operation/manual-operation.ts';
 import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';
 import type { StepNote } from '../../model/step-note.ts';
+import { refreshKeptArchives } from './kept-archives.ts';
 
 interface ReleaseInput {
   readonly guest: ProtectedGuest;
@@ -37,6 +38,7 @@ export async function releaseBackups(context: ActContext, guests: readonly Relea
     const next = choice?.isEarlier === true ? undefined : choice?.chosen?.volid;
     const busy = operations.some((op) => op.status === 'running' && op.container === name);
     if (at === null || next === undefined || busy || containers[name]?.error != null) continue;
+    await refreshKeptArchives(context, guest, at);
     if (choice?.chosen != null) await releasePreOutageBackups(context, name, choice.chosen);
     for (const volid of stillProtectedBackups(operations, name)) {
       if (archiveOf(volid) === archiveOf(next)) continue;

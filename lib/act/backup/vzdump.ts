@@ -10,7 +10,7 @@ import { listBackupsViaNodes } from '../../observe/backups.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
 import { createdArchive } from '../../pve/task.ts';
-import { isPbsStorage, pbsAcceptsBackups } from './pbs-write-check.ts';
+import { mayUseMetadataMode, pbsAcceptsBackups } from './pbs-write-check.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';
@@ -113,8 +113,7 @@ async function dumpTo(
     });
   const protect = what.archive !== undefined;
   // The guest may later be overwritten or deleted because this backup exists.
-  const readAll =
-    what.type !== 'qemu' && what.purpose !== 'by hand' && (await isPbsStorage(context, cluster, storage));
+  const readAll = what.purpose !== 'by hand' && (await mayUseMetadataMode(context, what, storage));
   const dump = (prune: boolean): Promise<void> =>
     runTask(context, record, {
       cluster,

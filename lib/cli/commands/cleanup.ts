@@ -12,6 +12,7 @@ import { cleanupRows, cleanupText } from '../../tell/views/cleanup.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import type { CommonArgs } from '../directories.ts';
 import { recordedArchives } from '../../model/copies/kept-archive.ts';
+import { nodesWithStorage } from '../../observe/backups.ts';
 
 interface CleanupArgs extends CommonArgs {
   readonly dryRun: boolean;
@@ -35,7 +36,10 @@ export async function runCleanup(args: CleanupArgs, invocation: Invocation): Pro
     const rows = cleanupRows(plan, args.vmid ?? []);
     const going = removableEntries(plan).filter((e) => rows.some((r) => r.remove && r.vmid === e.old.vmid));
     const stuck = plan.gates.find((g) => !g.ok);
-    const kept = await findKeptArchives(session, guest, seen.observation.clusters[guest.cluster]);
+    const view = seen.observation.clusters[guest.cluster];
+    const kept = await findKeptArchives(session, guest, (storage) =>
+      view === undefined ? [] : nodesWithStorage(view, storage).nodes,
+    );
     // An archive stands for the original, so the same preconditions and the same vmid apply.
     const archives = stuck === undefined && (args.vmid?.includes(guest.vmid) ?? true) ? kept : [];
     await session.reporter.end();

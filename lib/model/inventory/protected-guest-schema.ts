@@ -75,6 +75,7 @@ export const StoredGuest: z.ZodType<ProtectedGuest> = z.object({
   serviceGraceMs: z.number().default(0),
   nodeGraceMs: z.number().default(0),
   cleanupMs: z.number().nullish(),
+  failback: z.enum(['original-vmid', 'keep-original']).optional(),
   drill: z
     .object({
       everyMs: z.number(),

@@ -25,13 +25,16 @@
 - cron
 - run status
 - expect said /original's data is kept in/
-- wipe state
-- cron
 - run cleanup web --yes web
 - expect exit 4
+- wipe state
+- cron
+- wait 25h
+- run backup web
+- cron
 - run status
 - expect said /original's data is kept in/
-- run restore web --to pve3 --vmid 901 --backup BACKUP(101,2)
+- run restore web --to pve3 --vmid 901 --backup BACKUP(101,3)
 - expect exit 0
 - destroy 901 by hand
 - run cleanup web --now --vmid 1000101 --yes web
