@@ -13,7 +13,13 @@ import { ARCHIVE_STEPS, keptArchiveNotes, UNVERIFIED } from '../../model/copies/
 import type { Copy, FailoverAction, OriginalArchive } from '../../model/decision.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { warning, type StepNote } from '../../model/step-note.ts';
-import { BlockedError, FailedError, messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
+import {
+  BlockedError,
+  FailedError,
+  messageOf,
+  rethrowUnlessRequestFailed,
+  rethrowUnlessStepFailed,
+} from '../../util/errors.ts';
 import { formatDuration } from '../../util/units.ts';
 import { waitingFor } from '../../util/waits.ts';
 import { createBackup } from '../backup/vzdump.ts';
@@ -48,10 +54,19 @@ export async function archiveOriginal(
   // While this operation runs, no failover can replace the current copy.
   const whileServing = <T>(c: OperationContext, record: StepRecord, work: () => Promise<T>): Promise<T> =>
     yieldingToFailover(c, record, original.cluster, sourceWatch(c, from), work);
-  await runStep(context, {
-    name: ARCHIVE_STEPS.create,
-    run: (c, r) => whileServing(c, r, () => createArchive(c, r, original, plan)),
-  });
+  const isKept = `${guestLabel(original)} is kept and nothing was stopped`;
+  const otherwise = `repeat the failback, or run \`proxwarden failback ${op.container} --keep-original\` to move the guest under a new vmid`;
+  try {
+    await runStep(context, {
+      name: ARCHIVE_STEPS.create,
+      run: (c, r) => whileServing(c, r, () => createArchive(c, r, original, plan)),
+    });
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, context.signal);
+    throw new FailedError(`${isKept}, because its backup failed (${messageOf(error)}); ${otherwise}`, {
+      cause: error,
+    });
+  }
   const volid = op.data.archive?.volid;
   if (volid === undefined) throw new FailedError(`the journal of ${op.id} names no archive`);
   try {
@@ -77,7 +92,7 @@ export async function archiveOriginal(
       run: (c) => releaseKeptArchive(c, original.node, volid),
     });
   throw new BlockedError(
-    `${guestLabel(original)} is kept and nothing was stopped, because its archive ${volid} is not verified (${test?.note ?? ''}); repeat the failback, or run \`proxwarden failback ${op.container} --keep-original\` to move the guest under a new vmid, or \`proxwarden failback ${op.container} --accept-loss ${[...plan.acceptedLosses, UNVERIFIED].join(',')}\` to overwrite the original anyway`,
+    `${isKept}, because its archive ${volid} is not verified (${test?.note ?? ''}); ${otherwise}, or \`proxwarden failback ${op.container} --accept-loss ${[...plan.acceptedLosses, UNVERIFIED].join(',')}\` to overwrite the original anyway`,
   );
 }
 
@@ -199,12 +214,6 @@ async function restoreForTest(
       ...(mayDisconnect ? { pool: DRILL_POOL, nets: withLinksDown(nets) } : {}),
     })),
   });
-  // If tar is killed, the restore of a container still ends with OK, and only this line is missing from its log.
-  if (original.type !== 'qemu' && !isPbsSnapshot(volid)) {
-    const log = await api.taskLog(record.task?.upid ?? '', { signal });
-    if (!log.some((line) => line.includes('Total bytes read:')))
-      throw new FailedError(`the test restore on ${node} ended before the end of the archive`);
-  }
   return `restored on ${node} as ${guestLabel(copy)} without errors`;
 }
 

@@ -1,0 +1,21 @@
+- cron
+- wait 20s
+- kill pve1
+- cron 3
+- revive pve1
+- wait 40s
+- cron 2
+- always /POST .nodes.pve1.vzdump vmid=101 / answers 500 no such volume
+- run failback web --original-vmid
+- expect exit 1
+- expect said /proxwarden failback web --keep-original/
+- no faults
+- run failback web --keep-original
+- expect vmid 2000101 on pve1
+- destroy 101 by hand
+- cron
+- run failback web --original-vmid
+- expect exit 0
+- expect running web on pve1
+- expect onboot 101 on
+- expect 0 calls of /force=1/
