@@ -45,3 +45,23 @@ describe('every prediction of audit comes true', () => {
     }
   });
 });
+
+const KINDS: Readonly<Record<string, RegExp>> = {
+  'a backup server at a second address of a node': /"server":"10\.10\.10\./,
+  'a notification target with a secret URL': /"ntfy":\{/,
+  'paths that a job excludes': /exclude-path=/,
+  'paths that a node excludes': /"excludePath"/,
+  'a shared directory': /"virtiofs\d"/,
+  'a volume on a second storage': /"mp9"/,
+  'a killed tar': /kill the next tar/,
+  'a boot order': /"startup"/,
+  'a feature that only root may set': /keyctl=1/,
+};
+
+test('the usual set-ups contain each rare kind of configuration', () => {
+  const setups = Array.from({ length: FIXED_RUNS }, (_, index) =>
+    JSON.stringify(fc.sample(predictionWorld, { seed: index + 1, numRuns: 1 })),
+  );
+  const missing = Object.entries(KINDS).filter(([, kind]) => !setups.some((setup) => kind.test(setup)));
+  assert.deepEqual(missing, []);
+});
