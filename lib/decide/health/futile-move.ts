@@ -8,7 +8,7 @@ import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { isLoopback, isSameSubnet } from '../../util/address.ts';
 import { externalFailure } from './external-failure.ts';
-import { addressOf } from './foreign-responses.ts';
+import { addressOf } from '../nodes/foreign-responses.ts';
 import { unexpectedResponse } from './responses.ts';
 
 type Checked = Pick<ProtectedGuest, 'name' | 'checks'>;

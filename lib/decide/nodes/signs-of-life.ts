@@ -5,7 +5,7 @@ import { lowestEpochOf } from '../copies/next-copy.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import { clustersOf } from '../copies/clusters-and-vmids.ts';
 import { standbyVmids } from '../../model/copies/standby.ts';
-import { hasSilentAddress, isForeign } from '../health/foreign-responses.ts';
+import { hasSilentAddress, isForeign } from './foreign-responses.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { roleInView } from '../../model/copies/guest-role.ts';
 

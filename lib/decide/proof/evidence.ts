@@ -5,7 +5,7 @@ import type { Situation } from '../../model/situation.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import { endpointDisagreement } from '../nodes/disagreement.ts';
 import { unverifiedFences } from '../nodes/verified-fences.ts';
-import { isForeign } from '../health/foreign-responses.ts';
+import { isForeign } from '../nodes/foreign-responses.ts';
 import { respondingGuestOn, type RespondingGuest } from '../nodes/signs-of-life.ts';
 import type {
   ClusterView,

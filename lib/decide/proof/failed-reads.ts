@@ -6,7 +6,7 @@ import { MEMBERSHIP_LAG_MS } from '../nodes/confirmed-off.ts';
 import { showsSignOfLife } from '../nodes/unreachable-since.ts';
 import { isFresh } from './evidence.ts';
 import type { Situation } from '../../model/situation.ts';
-import { isForeign } from '../health/foreign-responses.ts';
+import { isForeign } from '../nodes/foreign-responses.ts';
 
 /** An observation is evaluated at most this long after it has ended. */
 const EVALUATED_WITHIN_MS = 1_000;

@@ -13,7 +13,7 @@ import type { Copy } from '../../model/decision.ts';
 import { targetLabel, isSameLocation, viewsOf } from '../copies/clusters-and-vmids.ts';
 import { copiesOf, isAttempt, isUnstarted } from '../copies/find-copies.ts';
 import { copyName } from '../copies/names.ts';
-import { isForeign } from '../health/foreign-responses.ts';
+import { isForeign } from '../nodes/foreign-responses.ts';
 import { orphansOf } from '../copies/orphans.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import { unreachableClusterProblems } from './unreachable-clusters.ts';
