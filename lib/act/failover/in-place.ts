@@ -9,6 +9,7 @@ import type { Copy } from '../../model/decision.ts';
 import { FailedError, messageOf, PveError, isResumable } from '../../util/errors.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { phaseOf } from '../../model/phase.ts';
+import { isWarning } from '../../model/step-note.ts';
 import { verifyCopy } from '../copy/verify.ts';
 import { lostQuorum, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { UnexpectedResponseError, type OperationOutcome } from '../operation/outcome.ts';
@@ -73,9 +74,10 @@ export async function runInPlace(
     const calledOff = await wasNeverAttempted(context, at, error);
     return { status: 'cancelled', text: `${messageOf(error)}${next}`, calledOff };
   }
+  const isChecked = !hasOnlyStatusCheck(context.guest) && !op.steps.some(isWarning);
   return {
     status: 'done',
-    text: `${op.container} ${hasOnlyStatusCheck(context.guest) ? 'is running' : 'passes its checks'} again on ${at.node}`,
+    text: `${op.container} ${isChecked ? 'passes its checks' : 'is running'} again on ${at.node}`,
   };
 }
 

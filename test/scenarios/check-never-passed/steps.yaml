@@ -6,6 +6,7 @@
 - crash 101
 - cron 3
 - expect running web on pve1
+- expect said /web is running again/
 - wait 15m
 - cron 4
 - crash 101
