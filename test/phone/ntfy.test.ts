@@ -1,4 +1,4 @@
-/** Runs the buttons against the real ntfy server on loopback, and presses them in its web app. */
+/** Runs the buttons against the real ntfy server on loopback, and presses them in its web app if the build has one. */
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parse } from 'yaml';
+import * as z from 'zod';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
 import type { PhoneTarget } from '../../lib/features/phone/model/channel.ts';
 import { callNtfy, pollReplies } from '../../lib/features/phone/tell/ntfy.ts';
@@ -97,7 +98,7 @@ function forward(origin: string, { method, path, body }: LabRequest): LabRespons
 }
 
 /** Presses the newest button with that label, and waits for the server's response. */
-async function press(browser: Browser, label: string): Promise<void> {
+async function pressInBrowser(browser: Browser, label: string): Promise<void> {
   const replies = (): number =>
     browser.events.filter(
       ({ method, params }) =>
@@ -117,17 +118,40 @@ async function press(browser: Browser, label: string): Promise<void> {
   await until('the web app has posted the reply', async () => replies() > before);
 }
 
-const LIVE = {
-  skip:
-    skip || ((CHROMIUM === undefined || !has('curl', '--version')) && 'chromium or curl is not installed'),
-};
+const Stored = z.object({
+  actions: z.array(z.object({ label: z.string(), url: z.string(), method: z.string(), body: z.string() })),
+});
 
-test('the buttons in the web app of ntfy review, power-cycle and fail over', LIVE, async (t) => {
+/** Sends the request that the server has stored for that button of the newest notification. */
+async function pressAsApp(url: string, label: string): Promise<void> {
+  const messages = (await (await fetch(`${url}/${NTFY_TOPIC}/json?poll=1`)).text()).trim().split('\n');
+  const button = Stored.parse(JSON.parse(messages.at(-1) ?? '')).actions.find((one) => one.label === label);
+  assert.ok(button?.url.startsWith(`${url}/`) === true, `there is no button "${label}"`);
+  assert.ok((await fetch(button.url, { method: button.method, body: button.body })).ok);
+}
+
+const WITH_CURL = { skip: skip || (!has('curl', '--version') && 'curl is not installed') };
+
+test('the buttons that ntfy stores review, power-cycle and fail over', WITH_CURL, async (t) => {
   const { url } = await startNtfy(t);
+  await playOutages(t, url, (label) => pressAsApp(url, label));
+});
+
+test('they do the same in the web app of ntfy', WITH_CURL, async (t) => {
+  if (CHROMIUM === undefined) return t.skip('chromium is not installed');
+  const { url } = await startNtfy(t);
+  if ((await (await fetch(url)).text()) === '') return t.skip('this build of ntfy has no web app');
   const browser = await openBrowser(t);
   await browser.send('Network.enable');
   await browser.send('Page.navigate', { url: `${url}/${NTFY_TOPIC}` });
+  await playOutages(t, url, (label) => pressInBrowser(browser, label));
+});
 
+async function playOutages(
+  t: TestContext,
+  url: string,
+  press: (label: string) => Promise<void>,
+): Promise<void> {
   const folder = join('test', 'scenarios', 'phone-plug');
   const world = WorldFile.parse(parse(readFileSync(join(folder, 'world.yaml'), 'utf8')));
   const stage = new Stage(world, { inventory: readInventory(folder) });
@@ -147,15 +171,15 @@ test('the buttons in the web app of ntfy review, power-cycle and fail over', LIV
   };
 
   await play('cron', 'kill pve1', 'cron 3');
-  await press(browser, 'Review failover');
+  await press('Review failover');
   await play('cron', 'join', 'expect no calls');
-  await press(browser, 'Power-cycle pve1');
+  await press('Power-cycle pve1');
   await play('cron', 'join', 'cron 3', 'expect running web on pve1', 'kill pve1', 'cron 3');
-  await press(browser, 'Review failover');
+  await press('Review failover');
   await play('cron', 'join');
-  await press(browser, 'Power off pve1 and fail over');
+  await press('Power off pve1 and fail over');
   await play('cron', 'join', 'expect running web on pve2', 'expect plug pve1 off');
-});
+}
 
 function targetAt(url: string, token?: string) {
   const via = { kind: 'ntfy', url: { kind: 'env', name: 'URL' }, confirm: true } as const;
@@ -188,7 +212,7 @@ test('the round trip names what a protected server lacks, and its advice works',
 test('a flooded reply topic is read in parts, and the rate limit is recognized', { skip }, async (t) => {
   const { url } = await startNtfy(t, () => ({
     'visitor-request-limit-burst': 90,
-    'visitor-request-limit-replenish': '1h',
+    'visitor-request-limit-replenish': '5m',
   }));
   const { target, runtime } = targetAt(`${url}/${NTFY_TOPIC}`);
   const topic = `${url}/pw-reply-flooded`;

@@ -20,6 +20,7 @@ import {
 } from './read-watch.ts';
 import { NoQuorumError, type OperationContext, type Step } from './steps.ts';
 import { failoverNodeCommand } from '../../decide/nodes/failover-advice.ts';
+import type { StandingRequest } from '../../decide/proof/failed-reads.ts';
 
 /** A target that is silent for this long has failed or hangs, so the next one is tried. */
 const SILENT_TARGET_MS = 60_000;
@@ -61,10 +62,9 @@ export async function repeatFailedReads<T>(
       rethrowUnlessStepFailed(error, signal);
       if (error instanceof RequestEndedError) throw error;
       if (!watch.isIncomplete && !(error instanceof NoQuorumError && error.isUnanswered)) {
-        if (!(error instanceof BlockedError) || !mayVoid()) throw error;
-        if (watch.responseFrom(request) === null) throw expiredConfirmationError(context, request) ?? error;
-        await deleteConfirmation(context, request);
-        throw error;
+        throw error instanceof BlockedError && mayVoid()
+          ? await causeOfRefusal(watch, request, error)
+          : error;
       }
       if (mayVoid()) await watch.assertStands(request);
       const now = runtime.clock.now();
@@ -78,6 +78,21 @@ export async function repeatFailedReads<T>(
       failedAt ??= now;
     }
   }
+}
+
+/** Why complete reads lack a proof. A void or expired confirmation ends the request, since waiting would not help. */
+async function causeOfRefusal(
+  watch: ReadWatch<OperationContext>,
+  request: StandingRequest,
+  error: BlockedError,
+): Promise<BlockedError> {
+  if (watch.responseFrom(request) !== null) {
+    // The error itself describes the response.
+    await deleteConfirmation(watch.context, request);
+    return error;
+  }
+  await watch.assertStands(request);
+  return expiredConfirmationError(watch.context, request) ?? error;
 }
 
 export function repeating({ name, run }: Step, target?: Target): Step {

@@ -1,0 +1,17 @@
+- cron
+- kill pve1
+- cron 3
+- press /Review/
+- cron
+- join
+- press /Power-cycle/
+- cron
+- 'in 9s: runner dies'
+- join
+- lose state.json
+- run failover web --despite-pause --backup BACKUP(101,1) --accept-data-loss 5h
+- expect running web on pve2
+- cron
+- join
+- expect plug pve1 off
+- expect mail /may still be powered off.*web has been failed over meanwhile/

@@ -1,0 +1,10 @@
+- cron
+- kill pve1
+- cron 4
+- press /Review/
+- cron
+- join
+- press /cord/
+- cron
+- join
+- expect running web on pve2
