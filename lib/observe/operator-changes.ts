@@ -1,6 +1,7 @@
 /** Reads what shows that an operator has put another guest in the current copy's place. Read-only. */
 import { clustersOf } from '../decide/copies/clusters-and-vmids.ts';
 import { copiesOf } from '../decide/copies/find-copies.ts';
+import { listedPlace } from '../decide/copies/recorded-copies.ts';
 import { isInService, successorsToSeek } from '../decide/copies/unsettled.ts';
 import { isHaStartRequested } from '../decide/nodes/ha-guard.ts';
 import { isHaSidOf, isSameKind, isTask } from '../model/cluster/guest-kind.ts';
@@ -29,6 +30,9 @@ export async function addOperatorChanges(
     if (observation.probes[guest.name] === undefined || input.focus?.has(guest.name) === false) continue;
     const record = input.state.containers[guest.name];
     const subject = { guest, observation, record };
+    // An original is read as soon as it is stopped, fails its checks, or has a later copy.
+    const original = record?.current?.epoch === 0 ? listedPlace(subject, record.current) : null;
+    if (original !== null && detailOfCopy(observation, original) === undefined) continue;
     const { current, superseded } = copiesOf(guest, observation, record);
     const running = superseded.filter((old) => detailOfCopy(observation, old)?.status === 'running');
     if (current !== null && running.length > 0) {

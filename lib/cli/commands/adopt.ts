@@ -23,10 +23,6 @@ export async function runAdopt(args: AdoptArgs, invocation: Invocation): Promise
   const session = await openSession(args, invocation);
   try {
     const guest = requireGuest(session.inventory, args.name);
-    if (guest.mode !== 'protect')
-      throw new InputError(`${guest.name} has mode: ${guest.mode}, so ProxWarden does not change it`, {
-        hint: `remove its mode in ${guest.file}`,
-      });
     const at = { cluster: args.cluster ?? guest.cluster, vmid: Number(args.vmid) };
     const adoption = await adoptGuest(session, guest, at, args);
     await session.reporter.end();

@@ -3,11 +3,11 @@ import { guestLabel, isSameKind, guestCommand } from '../../model/cluster/guest-
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { hasDrillLine } from '../../model/copies/drill.ts';
-import type { KnownGuest } from '../../model/copies/known-guest.ts';
+import type { KnownGuest, Mismatch } from '../../model/copies/known-guest.ts';
 import { lineageMatchesGuest, parseLineage, type Lineage } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
-import { isSameLocation, isSameVmid, isVmidOfGuest } from './clusters-and-vmids.ts';
+import { isCopyVmid, isSameLocation, isSameVmid, isVmidOfGuest } from './clusters-and-vmids.ts';
 import { allCopies, type Copies } from './find-copies.ts';
 import { isHalfRestored } from './half-restored.ts';
 import { identifiersOf, identifyGuest, recordedMismatch, type Place, type Subject } from './identity.ts';
@@ -39,6 +39,11 @@ export function adoptionObstacle(
           (entry) => entry.cluster === place.cluster && isVmidOfGuest(entry, place.cluster, place.vmid),
         )?.name;
   if (owner !== undefined && owner !== guest.name) return { why: `${what} belongs to ${owner}` };
+  if (guest.mode === 'off' || (guest.mode === 'observe' && needsLine(input)))
+    return {
+      why: `${guest.name} has mode: ${guest.mode}, so ProxWarden does not change it`,
+      hint: `remove its mode in ${guest.file}`,
+    };
   if (detail === undefined && needsLine(input))
     return { why: `${what} cannot be read`, hint: `repeat this command when ${place.node} responds` };
   if (detail !== undefined) {
@@ -150,8 +155,21 @@ export function knownAfterAdoption(input: AdoptionInput): KnownGuest {
     ...known,
     macs: [...new Set([...found.macs, ...(isSameGuest ? identifiersOf(input).macs : [])])],
     ...(uuid === undefined ? {} : { uuid }),
-    mismatches: known.mismatches
+    mismatches: [...known.mismatches, ...strayGuests(input, known)]
       .filter((other) => !isSameVmid(other, place))
       .map((other) => ({ ...other, isDismissed: true })),
   };
+}
+
+/** The guests on vmids for copies that are neither copies nor on record as partial matches. */
+function strayGuests({ guest, observation, copies }: AdoptionInput, { mismatches }: KnownGuest): Mismatch[] {
+  const counted = [...allCopies(copies), ...copies.kept, ...mismatches];
+  return Object.values(observation.clusters)
+    .flatMap(({ cluster, details }) =>
+      details.map(({ vmid, macs, readAt }) => ({ cluster, vmid, macs, readAt })),
+    )
+    .filter(
+      (other) =>
+        isCopyVmid(guest, other.cluster, other.vmid) && !counted.some((one) => isSameVmid(one, other)),
+    );
 }

@@ -134,11 +134,10 @@ export function copiesOf(
   const lines = believed.map(({ line }) => line);
   found.push(...olderRecordedCopies(subject, found, lines));
   const unread: string[] = [];
-  const macs = new Set(identifiersOf(subject).macs);
   for (const view of viewsOf(guest, observation, cached)) {
     const unreadHere = unreadableConfigProblems(guest, view, { observation, found, known, type });
     unread.push(...unreadHere);
-    problems.push(...unreadHere, ...missingLineageProblems(guest, view, found, { macs, makers, type }));
+    problems.push(...unreadHere, ...missingLineageProblems(subject, view, found, { makers, type }));
   }
   const reported = own !== null && (own.doubt !== null || own.is?.epoch !== 0);
   problems.push(...sameVmidProblems(guest, home, known, { type, taken: taken || reported }));

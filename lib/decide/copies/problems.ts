@@ -4,6 +4,7 @@ import { guestLabel, type GuestKind } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import {
   detailOf,
+  detailOfCopy,
   detailsAt,
   detailsInVmidFamily,
   guestsAt,
@@ -20,7 +21,13 @@ import {
   entriesOnCopyVmids,
   isSameLocation,
 } from './clusters-and-vmids.ts';
-import { adoptCommand } from './identity.ts';
+import {
+  adoptCommand,
+  identifiersOf,
+  matchesIdentifiers,
+  recordedMismatch,
+  type Subject,
+} from './identity.ts';
 import { lowestEpochOf, mayBeLaterCopyVmid } from './next-copy.ts';
 import { parseCopyKey } from './names.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
@@ -142,20 +149,17 @@ function supersededLocations(
  * creating. A guest with a different MAC address is unrelated.
  */
 export function missingLineageProblems(
-  guest: ProtectedGuest,
+  subject: Subject,
   view: ClusterView,
   found: readonly Copy[],
-  {
-    macs: known,
-    makers,
-    type: ours,
-  }: { readonly macs: ReadonlySet<string>; readonly makers: boolean; readonly type: GuestKind },
+  { makers, type: ours }: { readonly makers: boolean; readonly type: GuestKind },
 ): string[] {
+  const { guest, observation, record } = subject;
   const { cluster } = view;
   const home = cluster === guest.cluster;
   const there = entriesOnCopyVmids(guest, cluster, view, { at: detailsAt, like: detailsInVmidFamily });
   return there.flatMap((detail) => {
-    const { node, vmid, macs, type } = detail;
+    const { node, vmid, type } = detail;
     if ((type ?? 'lxc') !== ours || found.some((i) => isSameLocation(i, { cluster, node, vmid }))) return [];
     // Lines of other guests and of migrated copies are already reported as drift; in other clusters they don't matter.
     const line = lineagesAt(view, vmid).find((l) => l.node === node)?.line;
@@ -172,12 +176,19 @@ export function missingLineageProblems(
             `${guestLabel({ vmid, type })} is being created on ${node}, possibly by another ProxWarden host; ${deletionAdvice(detail, vmid === guest.vmid)}`,
           ];
     // In another cluster any guest may have the original's vmid, so only the MAC addresses identify a copy.
-    if (known.size === 0 ? vmid === guest.vmid : !macs.some((mac) => known.has(mac))) return [];
+    const known = identifiersOf(subject);
+    if (known.macs.length === 0 ? vmid === guest.vmid : !matchesIdentifiers(detail, known)) return [];
+    if (recordedMismatch(record, { cluster, vmid })?.isDismissed === true) return [];
+    const [newest] = found.filter(({ phase }) => phase !== 'restored').toSorted((a, b) => b.epoch - a.epoch);
+    const next =
+      newest !== undefined && detailOfCopy(observation, newest)?.status === 'running'
+        ? `delete it, or run ${adoptCommand(guest, newest)} to have it left alone`
+        : `if it is the current copy, run ${adoptCommand(guest, { cluster, vmid })}`;
     const what = home
       ? `has a vmid that is reserved for copies of ${guest.name}`
       : `in cluster ${cluster} may be a copy of ${guest.name}`;
     return [
-      `${guestLabel({ vmid, type })} on ${node} ${what}, but its notes have no valid lineage line; if it is the current copy, run ${adoptCommand(guest, { cluster, vmid })}`,
+      `${guestLabel({ vmid, type })} on ${node} ${what}, but its notes have no valid lineage line; ${next}`,
     ];
   });
 }

@@ -18,3 +18,10 @@
 - run failover web --planned --to pve2
 - expect running web on pve2
 - expect running sandbox on pve1
+# A test restore on a vmid for copies may be a copy, until the current one is confirmed.
+- api POST /nodes/pve3/lxc vmid=7000101 restore=1 storage=local onboot=0 ostemplate=BACKUP(3000101,1)
+- cron
+- expect said /proxwarden adopt web 3000101/
+- run adopt web 3000101
+- cron
+- expect exit 0
