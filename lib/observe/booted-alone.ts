@@ -1,6 +1,6 @@
 /**
  * Observes a node of a two-node cluster that has booted without its peer. Without quorum it refuses API connections for
- * about two minutes (docs/proxmox.md, “Quorum”), so it is queried through the root shell. Read-only.
+ * about two minutes (docs/dev/proxmox.md, “Quorum”), so it is queried through the root shell. Read-only.
  */
 import * as z from 'zod';
 import { missingPeerOf, powerReadingsOf, whyNotRegainQuorum } from '../decide/regain-quorum.ts';

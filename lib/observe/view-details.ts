@@ -98,7 +98,7 @@ export async function addPrivileges(view: ClusterView, { api, cluster, signal }:
   try {
     const granted = await api.permissions({ signal });
     view.mayGuard = granted['/']?.includes('Sys.Console') ?? false;
-    // Before Proxmox VE 9 a token does not need Sys.Modify to restore a privileged container (docs/proxmox.md).
+    // Before Proxmox VE 9 a token does not need Sys.Modify to restore a privileged container (docs/dev/proxmox.md).
     const versions = [view.version, ...view.nodes.map(({ version }) => version?.text)];
     const needsSysModify = versions.some((text) => Number.parseInt(text ?? '', 10) >= 9);
     view.maySysModify = !needsSysModify || granted['/']?.includes('Sys.Modify') === true;

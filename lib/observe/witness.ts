@@ -1,6 +1,6 @@
 /**
  * Keeps at most one query open at each witness, across processes. Where packets are dropped, a query blocks one of the
- * node's three API workers long after its sender has given up (docs/proxmox.md, “Stand-alone nodes”).
+ * node's three API workers long after its sender has given up (docs/dev/proxmox.md, “Stand-alone nodes”).
  */
 import type { WitnessReport } from '../model/cluster/pair.ts';
 import type { Inventory } from '../model/inventory/inventory.ts';

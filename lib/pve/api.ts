@@ -60,7 +60,7 @@ export interface RestoreRequest {
   /** All mount points with their values, to replace the archive's; null: the archive's are used. */
   readonly mounts: Readonly<Record<string, string>> | null;
   /**
-   * Replaces the stopped container that has the vmid, and destroys it first (docs/proxmox.md, “Restore over a
+   * Replaces the stopped container that has the vmid, and destroys it first (docs/dev/proxmox.md, “Restore over a
    * container”). Default: no.
    */
   readonly force?: boolean;
@@ -80,7 +80,7 @@ export interface NewVm extends Required<Pick<RestoreRequest, 'vmid' | 'descripti
 }
 
 /**
- * An HA entry. A disabled one always has a group, or its guest would be moved to an online node (docs/proxmox.md,
+ * An HA entry. A disabled one always has a group, or its guest would be moved to an online node (docs/dev/proxmox.md,
  * “Autostart block”).
  */
 type NewHaResource = { readonly comment: string } & (
@@ -90,7 +90,7 @@ type NewHaResource = { readonly comment: string } & (
 
 /**
  * While a container starts, which takes 20 s on a busy node, its node does not report its status, but returns the
- * config at once (docs/proxmox.md, “Power”).
+ * config at once (docs/dev/proxmox.md, “Power”).
  */
 export interface DetailOptions extends CallOptions {
   /**

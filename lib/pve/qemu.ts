@@ -1,6 +1,6 @@
 /**
  * Determines whether a VM's guest system is running. Proxmox VE reports a VM as running whenever its QEMU process
- * exists (docs/proxmox.md, “Virtual machines”).
+ * exists (docs/dev/proxmox.md, “Virtual machines”).
  */
 import type * as z from 'zod';
 import { rethrowUnlessRequestFailed } from '../util/errors.ts';

@@ -1,7 +1,7 @@
 /**
  * Checks a test copy from inside its own network namespace, which is unreachable from outside. Some guests configure an
  * address only on a link with a carrier, so the copy gets one: its link is on no bridge, and the host end neither
- * responds nor forwards (docs/proxmox.md, “Network isolation of test restores”).
+ * responds nor forwards (docs/dev/proxmox.md, “Network isolation of test restores”).
  */
 import type { InGuestProbe, ShellCommand } from '../model/runtime.ts';
 

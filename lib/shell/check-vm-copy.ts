@@ -1,6 +1,6 @@
 /**
  * Checks a virtual machine's test copy at its real address, while the original is using the same address. The copy's
- * network interfaces move from their bridges to a network namespace, and only then get a carrier (docs/proxmox.md,
+ * network interfaces move from their bridges to a network namespace, and only then get a carrier (docs/dev/proxmox.md,
  * “Network isolation of test restores”). The copy's config keeps `link_down=1`, so that the machine stays isolated if
  * it is started again.
  */

@@ -21,7 +21,7 @@ const WATCH_SECONDS = 2;
 /**
  * A script that was delayed longer than this aborts before its write. After losing the connection, ProxWarden polls for
  * the result of a move for one minute (act/operation/read-back.ts); pmxcfs itself can delay a write by about eight
- * seconds (docs/proxmox.md, “State in /etc/pve”).
+ * seconds (docs/dev/proxmox.md, “State in /etc/pve”).
  */
 const STALE_SECONDS = 20;
 
@@ -80,7 +80,7 @@ ended $?
 `;
 
 /**
- * Arguments: from, to, SHA-1. A rename in pmxcfs is atomic; pmxcfs has no links or permissions (docs/proxmox.md,
+ * Arguments: from, to, SHA-1. A rename in pmxcfs is atomic; pmxcfs has no links or permissions (docs/dev/proxmox.md,
  * “State in /etc/pve”).
  */
 const MOVE_CONFIG = `

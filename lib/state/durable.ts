@@ -35,7 +35,7 @@ const REASONS: Readonly<Record<string, readonly [reason: string, advice: string]
   ENOTDIR: ['a part of the path is not a directory', 'specify another directory with --state'],
 };
 
-/** Overrides for pmxcfs (docs/proxmox.md, “State in /etc/pve”). */
+/** Overrides for pmxcfs (docs/dev/proxmox.md, “State in /etc/pve”). */
 const CLUSTER_REASONS: typeof REASONS = {
   EFBIG: [
     'files on the cluster file system are limited to 1 MiB',

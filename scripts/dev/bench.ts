@@ -1,6 +1,6 @@
 /**
  * Bundles test/bench and runs it: all benchmarks, or those whose name contains one of the words.
- *   npm run bench                 everything; writes the tables into docs/measurements.md
+ *   npm run bench                 everything; writes the tables into docs/dev/measurements.md
  *   npm run bench -- --quick      small sizes, no thresholds (for CI)
  *   npm run bench -- probes       one benchmark
  */

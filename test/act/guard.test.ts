@@ -63,7 +63,7 @@ const remove = (bench: ActBench, which = ORIGINAL, by?: string): Promise<boolean
 
 /**
  * Entries that would move their container to an online node within a minute
- * (docs/proxmox.md, “Autostart block”).
+ * (docs/dev/proxmox.md, “Autostart block”).
  */
 function plain({ ha, groups, rules }: HaSettings): string[] {
   return ha

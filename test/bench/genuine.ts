@@ -1,5 +1,5 @@
 /**
- * A lab on the virtual clock with the speeds of real clusters (docs/proxmox.md), so that every wait counts in full and a busy
+ * A lab on the virtual clock with the speeds of real clusters (docs/dev/proxmox.md), so that every wait counts in full and a busy
  * machine changes nothing. ProxWarden's own CPU time is not included: failover.ts measures it in real time.
  */
 import { plain } from '../scenarios/harness/programs.ts';

@@ -1,4 +1,4 @@
-/** `npm run bench` runs all benchmarks, or those whose name contains one of the given words. A full run updates docs/measurements.md. */
+/** `npm run bench` runs all benchmarks, or those whose name contains one of the given words. A full run updates docs/dev/measurements.md. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
 import { batch } from './batch.ts';
@@ -20,7 +20,7 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Bench>>>> = {
   'Large installations': { scale, 'state-write': stateWrite },
 };
 
-const PAGE = 'docs/measurements.md';
+const PAGE = 'docs/dev/measurements.md';
 const MARK = /(<!-- bench -->\n)[^]*(<!-- \/bench -->)/;
 
 function figure(value: number, unit: Measure['unit']): string {

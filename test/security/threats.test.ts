@@ -4,9 +4,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-test('every row of docs/security.md names a test that exists', () => {
+test('every row of docs/dev/threats.md names a test that exists', () => {
   const [, table = ''] =
-    /<!-- threats -->\n([\s\S]*?)<!-- end -->/.exec(readFileSync('docs/security.md', 'utf8')) ?? [];
+    /<!-- threats -->\n([\s\S]*?)<!-- end -->/.exec(readFileSync('docs/dev/threats.md', 'utf8')) ?? [];
   const rows = table.trim().split('\n').slice(2);
   assert.ok(rows.length > 25);
   const sources = readdirSync('test', { recursive: true, encoding: 'utf8' })

@@ -1,6 +1,6 @@
 /**
  * Handles a container's restore that ends with OK although its `tar` was killed. The copy is complete in its config,
- * and lacks files. Only the task's log shows that (docs/proxmox.md, “Incomplete restores”).
+ * and lacks files. Only the task's log shows that (docs/dev/proxmox.md, “Incomplete restores”).
  */
 import { guestLabel, isTask } from '../../model/cluster/guest-kind.ts';
 import type { TaskRecord } from '../../model/operation.ts';

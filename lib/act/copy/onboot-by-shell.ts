@@ -1,6 +1,6 @@
 /**
  * Keeps an original on a failed node stopped without an HA autostart block: a root shell on an online node writes
- * `onboot: 0` into its config, with a note of the old value (docs/proxmox.md). An HA entry would arm the watchdog of
+ * `onboot: 0` into its config, with a note of the old value (docs/dev/proxmox.md). An HA entry would arm the watchdog of
  * the recovered node. If the other of two nodes then failed, the recovered node would reset itself.
  */
 import { configPath, guestLabel, isHaSidOf } from '../../model/cluster/guest-kind.ts';

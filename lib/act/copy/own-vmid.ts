@@ -1,6 +1,6 @@
 /**
  * Gives a guest its original vmid back when it returns to its home node, so that everything that refers to the vmid
- * applies again: permissions, pool, firewall, backup and replication jobs (docs/proxmox.md, “Restore over a
+ * applies again: permissions, pool, firewall, backup and replication jobs (docs/dev/proxmox.md, “Restore over a
  * container”). The retired copy with that vmid is replaced only if it contains no unique data, or if that data is in
  * a verified archive, apart from the losses that an operator has accepted by name.
  */

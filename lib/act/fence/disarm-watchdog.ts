@@ -1,5 +1,5 @@
 /**
- * Disarms the watchdog of an online node that an HA entry has armed, possibly an autostart block (docs/proxmox.md,
+ * Disarms the watchdog of an online node that an HA entry has armed, possibly an autostart block (docs/dev/proxmox.md,
  * “Autostart block”). The watchdog stays armed for ten minutes after the entry is removed, and in a
  * two-node cluster it resets the surviving node.
  */

@@ -26,7 +26,7 @@ import { isPaired, peerKey, type PairedCluster, witnessUrl } from '../../decide/
 import { askWitness } from '../../observe/pair.ts';
 import type { WitnessReport } from '../../model/cluster/pair.ts';
 
-/** An orderly shutdown waits up to three minutes for the guests (docs/proxmox.md, “Power”). */
+/** An orderly shutdown waits up to three minutes for the guests (docs/dev/proxmox.md, “Power”). */
 const SHUT_DOWN_WITHIN_MS = 240_000;
 const POLL_MS = 1_000;
 /** A node that has just lost power may still appear to respond. */

@@ -143,7 +143,7 @@ async function stopInterruptedTask(
 
 /**
  * Describes a leftover lock, if any. A worker that was killed forcibly leaves one, and no API call can remove it
- * (docs/proxmox.md, “Data loss hazards”).
+ * (docs/dev/proxmox.md, “Data loss hazards”).
  */
 async function leftoverLockText(
   context: OperationContext,

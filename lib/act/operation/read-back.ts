@@ -10,7 +10,7 @@ import { quorateApi } from './steps.ts';
 
 /**
  * How long a request may be in flight in the daemons between this host and the node. PVE's proxy gives up on an
- * unresponsive node after 30 s, and a write waits about 8 s for the cluster file system (docs/proxmox.md, “Errors”). A
+ * unresponsive node after 30 s, and a write waits about 8 s for the cluster file system (docs/dev/proxmox.md, “Errors”). A
  * write that has had no effect after twice the proxy's timeout will have none.
  */
 const MAX_IN_FLIGHT_MS = 60_000;

@@ -1,5 +1,5 @@
 /**
- * Sets and removes the HA guard, an inert HA entry that blocks autostart (docs/proxmox.md,
+ * Sets and removes the HA guard, an inert HA entry that blocks autostart (docs/dev/proxmox.md,
  * “Autostart block”). If a `disabled` entry is not bound to its failed node, HA moves the guest to an online node
  * within about a minute. An unbound `disabled` entry therefore never exists, even if a run is killed. With a group
  * (8.x), the entry names the group from its creation. A rule (9.x) requires an existing entry, so the entry starts as

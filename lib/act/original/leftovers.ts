@@ -228,7 +228,7 @@ export function unwantedOnbootFinding(
 
 /**
  * An HA guard that an operation could not remove from the current copy, whose node has recovered. Starting a guarded
- * guest would put it under the HA manager's control (docs/proxmox.md, “Autostart block”), and
+ * guest would put it under the HA manager's control (docs/dev/proxmox.md, “Autostart block”), and
  * without a start it would stay stopped.
  */
 export function leftoverGuardFinding(

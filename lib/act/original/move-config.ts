@@ -1,6 +1,6 @@
 /**
  * For `same-vmid`: a root shell on a quorate node moves the original's config aside within the cluster file system
- * (docs/proxmox.md, “Data loss hazards”), so that nothing can start the original and the copy can take its vmid. The
+ * (docs/dev/proxmox.md, “Data loss hazards”), so that nothing can start the original and the copy can take its vmid. The
  * disks remain. A rollback moves the config back. The file name explains the file to operators, and lets a resumed
  * operation recognize it.
  */

@@ -27,7 +27,7 @@ import { runShellCommand, shellOf } from '../operation/shell.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 
 /**
- * A rebooting node takes about 20 s to go down and as long to come up (docs/proxmox.md, “Node failure”). No second
+ * A rebooting node takes about 20 s to go down and as long to come up (docs/dev/proxmox.md, “Node failure”). No second
  * reboot is requested within this time.
  */
 const REBOOT_MS = 180_000;

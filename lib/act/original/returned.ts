@@ -109,7 +109,7 @@ export function returnedCopyFinding(
     container: guest.name,
     text: `${what}${runningText(detail, guard)}; planned action: ${[...(unlock ? ['unlock it'] : []), ...todo].join(', ')}`,
     // Starting a guarded guest becomes a request to the HA manager, which then keeps the guest running
-    // (docs/proxmox.md, “Autostart block”).
+    // (docs/dev/proxmox.md, “Autostart block”).
     loud: detail.status === 'running' || isHaStartRequested(guard?.entry),
     act: (context) => keepStopped(context, guest, { old, current, unlock, oldCopy, runsTwice }),
     neverTwo: true,
@@ -174,7 +174,7 @@ async function keepStopped(
 /** The steps that stop an older copy and keep it stopped. `runsTwice`: the reason is that the current copy runs too. */
 export function keepStoppedSteps(old: Copy, current: Copy, { runsTwice = false } = {}): Step[] {
   return [
-    // With a guard, a stop returns "OK" but the guest keeps running (docs/proxmox.md,
+    // With a guard, a stop returns "OK" but the guest keeps running (docs/dev/proxmox.md,
     // “Autostart block”), so remove the guard first.
     { name: 'remove guard before the stop', run: (c) => removeGuardBeforeStop(c, old) },
     { name: 'stop original', run: (c, r: StepRecord) => stopReturned(c, r, old, runsTwice ? current : null) },

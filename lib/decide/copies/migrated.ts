@@ -3,7 +3,7 @@
  * their lineage line. Pure.
  *
  * A vmid's config is unique in a cluster, so this is the same copy. But it may still run on its old node: a config can
- * be moved away from a node that is merely partitioned (docs/proxmox.md). So nothing is started until the old node
+ * be moved away from a node that is merely partitioned (docs/dev/proxmox.md). So nothing is started until the old node
  * itself responds and its netstat does not show the vmid.
  */
 import type { Copy } from '../../model/decision.ts';

@@ -1,5 +1,5 @@
 /**
- * Copies that run without a config: no list shows them, and no ordinary call can stop them (docs/proxmox.md,
+ * Copies that run without a config: no list shows them, and no ordinary call can stop them (docs/dev/proxmox.md,
  * “Orphaned containers”). Pure.
  */
 import { guestLabel, guestCommand, type GuestRef, type GuestKind } from '../../model/cluster/guest-kind.ts';

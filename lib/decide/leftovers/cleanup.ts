@@ -148,7 +148,7 @@ export function whyNotRemovable(input: LeftoverInput, old: Copy): string | null 
   const view = observation.clusters[old.cluster];
   if (view === undefined || !view.quorate) return `no node with quorum responds in cluster ${old.cluster}`;
   const node = view.nodes.find((n) => n.name === old.node);
-  // Without quorum its node would remove the disks and keep the config (docs/proxmox.md, “Data loss hazards”).
+  // Without quorum its node would remove the disks and keep the config (docs/dev/proxmox.md, “Data loss hazards”).
   if (node?.apiAnswers !== true || !(node.online || view.standalone)) return `${old.node} does not respond`;
   if (detail === undefined) return `${guestLabel(old)} cannot be read on ${old.node}`;
   if (old.epoch >= (copies.current?.epoch ?? 0)) return 'it has the same generation as the current copy';

@@ -3,7 +3,7 @@ import type { FenceConfig } from '../../model/inventory/fence.ts';
 import type { State } from '../../model/state/state.ts';
 import { nodesToConfirmTogether } from './wrong-plug.ts';
 
-/** A cluster lists a failed node as online for about nine seconds (docs/proxmox.md, “Node failure”). */
+/** A cluster lists a failed node as online for about nine seconds (docs/dev/proxmox.md, “Node failure”). */
 export const MEMBERSHIP_LAG_MS = 10_000;
 
 export interface ConfirmationStatus {

@@ -1,6 +1,6 @@
 /**
  * The HA guard: an inert HA entry that prevents a failed node's guest from starting when the node recovers
- * (docs/proxmox.md, “Autostart block”). This module names the guard, selects its form for the Proxmox VE version,
+ * (docs/dev/proxmox.md, “Autostart block”). This module names the guard, selects its form for the Proxmox VE version,
  * and checks whether it exists and is effective. Pure.
  */
 import { haSid, isHaSidOf } from '../../model/cluster/guest-kind.ts';

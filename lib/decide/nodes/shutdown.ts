@@ -1,6 +1,6 @@
 /**
  * Recognises a node that an operator has shut down or rebooted. Its guests stop with it, each in a separate task
- * (docs/proxmox.md, “Power”). These are not manual stops, and only give the guests the `rebootGrace`. Pure.
+ * (docs/dev/proxmox.md, “Power”). These are not manual stops, and only give the guests the `rebootGrace`. Pure.
  */
 import { isTask } from '../../model/cluster/guest-kind.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';

@@ -7,7 +7,7 @@ import type { Inventory, Target } from '../../model/inventory/inventory.ts';
 import { fencesOf } from '../../model/cluster/node-key.ts';
 import type { State } from '../../model/state/state.ts';
 
-/** A cluster lists a failed node as online for about nine seconds (docs/proxmox.md, “Node failure”). */
+/** A cluster lists a failed node as online for about nine seconds (docs/dev/proxmox.md, “Node failure”). */
 const MEMBERSHIP_LAG_MS = 10_000;
 
 /** The advice to power the node on again. `subject`: how the sentence refers to the node. */

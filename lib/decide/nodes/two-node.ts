@@ -1,6 +1,6 @@
 /**
  * Decides whether the surviving node of two may continue alone. Without a QDevice it loses quorum when its peer is
- * unreachable, so nothing can be restored there until `pvecm expected 1` lowers the expected votes (docs/proxmox.md,
+ * unreachable, so nothing can be restored there until `pvecm expected 1` lowers the expected votes (docs/dev/proxmox.md,
  * “Quorum”). That also starts the guests in its configs, so it is allowed only if the configs are those of the last
  * quorum, and never from a host on either node. Pure.
  */

@@ -53,7 +53,7 @@ function recordReturn(state: ReachabilityState, place: string, silentSince: numb
 
 /**
  * Nodes (`cluster/node`) of a cluster without quorum that have power again, regardless of who powered them off. A node
- * that has booted alone refuses connections to its API (docs/proxmox.md, “Quorum”).
+ * that has booted alone refuses connections to its API (docs/dev/proxmox.md, “Quorum”).
  */
 export function poweredNodes(
   { clusters }: Pick<State, 'clusters'>,

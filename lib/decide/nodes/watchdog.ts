@@ -1,6 +1,6 @@
 /**
  * Determines whether a node has self-fenced. A node with an active LRM has armed its watchdog, which resets the node
- * about 66 s after it loses quorum (docs/proxmox.md, “Autostart block”). Proxmox's own HA manager
+ * about 66 s after it loses quorum (docs/dev/proxmox.md, “Autostart block”). Proxmox's own HA manager
  * relies on this. Pure.
  *
  * The reset is proven only if the LRM was seen active while the node was online, with a resource that kept it active;

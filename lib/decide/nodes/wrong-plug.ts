@@ -149,7 +149,7 @@ type Node = ClusterView['nodes'][number];
 const isOffline = (node: Node): boolean => !node.online;
 /**
  * Whether a node is listed as online but its API does not respond. The cluster takes about eight seconds to detect a
- * node failure (docs/proxmox.md, “Node failure”), and a start must not slip through in that time.
+ * node failure (docs/dev/proxmox.md, “Node failure”), and a start must not slip through in that time.
  */
 const isApiUnresponsive = (node: Node): boolean => node.online && node.apiAnswers === false;
 

@@ -10,7 +10,7 @@ import { inspectNodeAdvice } from '../nodes/power-off-advice.ts';
 import { fenceDoubt } from '../nodes/wrong-plug.ts';
 
 /**
- * Corosync reports a node as offline after about eight seconds (docs/proxmox.md, “Node failure”), and also does so for
+ * Corosync reports a node as offline after about eight seconds (docs/dev/proxmox.md, “Node failure”), and also does so for
  * a healthy node while a switch restarts. Its report alone therefore counts only after this host's own runs have seen
  * the node unreachable for this long.
  */

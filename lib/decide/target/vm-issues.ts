@@ -1,5 +1,5 @@
 /**
- * Finds the restore problems of a VM that apply on every node (docs/proxmox.md, “Virtual machines”). Unlike a
+ * Finds the restore problems of a VM that apply on every node (docs/dev/proxmox.md, “Virtual machines”). Unlike a
  * container's copy, a VM's copy lacks the disks that are in no backup, and only root can restore physical devices.
  * Pure.
  */

@@ -5,7 +5,7 @@ import { verifiedOnlyRunning } from '../../model/step-note.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
 import { formatDuration } from '../../util/units.ts';
 
-/** Archive bytes per millisecond, measured on a real cluster (docs/proxmox.md, “Speed”): zstd, directory storage. */
+/** Archive bytes per millisecond, measured on a real cluster (docs/dev/proxmox.md, “Speed”): zstd, directory storage. */
 const RATES = { restore: 89_000, dump: 105_000 } as const;
 /** A task's fixed overhead, independent of its size. */
 const OVERHEAD_MS = 1_000;

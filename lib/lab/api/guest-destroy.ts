@@ -33,7 +33,7 @@ export function demandDestroyable({ world, node, params }: Call, kind: Kind): vo
 
 /**
  * Deletes the disks first and the config last: without quorum, the disks are gone and the config stays
- * (docs/proxmox.md, “Data loss hazards”).
+ * (docs/dev/proxmox.md, “Data loss hazards”).
  */
 export async function runDestroy({ world, node, params }: Call, worker: Worker, kind: Kind): Promise<void> {
   const { guests, storages, ha, nodes } = world;

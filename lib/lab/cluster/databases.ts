@@ -4,7 +4,7 @@ import type { World } from '../world.ts';
 import type { HaFiles } from './ha.ts';
 import { connected, type NodeState } from './node-state.ts';
 
-/** Measured (docs/proxmox.md, “Outdated config database”), in milliseconds. */
+/** Measured (docs/dev/proxmox.md, “Outdated config database”), in milliseconds. */
 const TIMES = {
   /** From a node joining corosync, which may establish quorum, until the databases are compared. */
   sync: 1_900,

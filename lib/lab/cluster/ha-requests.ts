@@ -15,7 +15,7 @@ export function requestStart(world: World, order: Order): Task {
 
 /**
  * Stops a guest in the same way. With an inert entry, the task ends with OK but the guest keeps running
- * (docs/proxmox.md, “Autostart block”).
+ * (docs/dev/proxmox.md, “Autostart block”).
  */
 export function requestStop(world: World, order: Order): Task {
   return asked(world, order, { verb: 'stop', state: 'stopped' }, () => spawnStop(world, order));

@@ -3,7 +3,7 @@ import { majorOf } from '../release.ts';
 import type { World } from '../world.ts';
 
 /**
- * Measured (docs/proxmox.md, “Autostart block”, and its recordings' timelines), in milliseconds.
+ * Measured (docs/dev/proxmox.md, “Autostart block”, and its recordings' timelines), in milliseconds.
  */
 const TIMES = {
   /** How often the CRM processes its entries. */

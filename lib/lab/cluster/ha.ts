@@ -46,7 +46,7 @@ export interface HaFiles {
   readonly rules: readonly HaRule[];
 }
 
-/** Measured (docs/proxmox.md, “Autostart block”), in milliseconds. */
+/** Measured (docs/dev/proxmox.md, “Autostart block”), in milliseconds. */
 const TIMES = {
   /**
    * From the entry's creation or the node's failure, whichever is later, until the CRM "fences" the node and moves the

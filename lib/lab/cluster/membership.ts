@@ -7,7 +7,7 @@ import { connected, runningNodes, type NodeState } from './node-state.ts';
 import { Votes } from './votes.ts';
 
 /**
- * How long the cluster takes to detect the loss of a node, in milliseconds. Measured (docs/proxmox.md, “Node failure”);
+ * How long the cluster takes to detect the loss of a node, in milliseconds. Measured (docs/dev/proxmox.md, “Node failure”);
  * shorter since version 9.
  */
 const TIMES = { loss: 8_000, loss9: 6_700 } as const;

@@ -1,7 +1,7 @@
 import { Membership } from './membership.ts';
 import { connected, type NodeState } from './node-state.ts';
 
-/** Measured on a real cluster (docs/proxmox.md, “Node failure”), in milliseconds. */
+/** Measured on a real cluster (docs/dev/proxmox.md, “Node failure”), in milliseconds. */
 const TIMES = {
   /** From power-on until corosync has joined, until the API is up, and until pvestatd has reported. */
   join: 7_000,

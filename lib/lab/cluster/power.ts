@@ -8,7 +8,7 @@ import type { World } from '../world.ts';
  */
 export const NO_ROUTE_MS = 3_070;
 
-/** Measured on a real cluster (docs/proxmox.md, “Power”), in milliseconds after the command. */
+/** Measured on a real cluster (docs/dev/proxmox.md, “Power”), in milliseconds after the command. */
 const TIMES = { act: 2_000, lrm: 12_000, apiGone: 15_000, off: 20_000, backOn: 21_000 } as const;
 
 /**

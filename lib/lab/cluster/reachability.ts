@@ -3,7 +3,7 @@ import { ApiError } from '../api/http.ts';
 import { majorOf } from '../release.ts';
 import type { World } from '../world.ts';
 
-/** Measured on a real cluster (docs/proxmox.md, “Node failure”), in milliseconds. */
+/** Measured on a real cluster (docs/dev/proxmox.md, “Node failure”), in milliseconds. */
 const TIMES = {
   /** How long the last report of an unresponsive node is shown. */
   forget: 297_000,

@@ -31,7 +31,7 @@ export function startGuests(world: World, node: string): void {
 
 /**
  * Waits for quorum, and starts the guests in their order. The list comes from the node's database at the first moment
- * of quorum. Neither a later `onboot: 0` nor a later HA entry removes a guest from it (docs/proxmox.md, “Outdated
+ * of quorum. Neither a later `onboot: 0` nor a later HA entry removes a guest from it (docs/dev/proxmox.md, “Outdated
  * config database”).
  */
 function startAll(world: World, node: string): void {

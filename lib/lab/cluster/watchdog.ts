@@ -1,6 +1,6 @@
 import type { World } from '../world.ts';
 
-/** Measured (docs/proxmox.md, “Autostart block”), in milliseconds. */
+/** Measured (docs/dev/proxmox.md, “Autostart block”), in milliseconds. */
 const TIMES = {
   /** From the loss of the link until the node resets itself. The loss is detected after eight seconds. */
   reset: 66_000,

@@ -19,7 +19,7 @@ const EMPTY: GuestConfig = { description: '', values: new Map() };
 
 /**
  * The worker that restores a container. It deletes data in the same order as Proxmox, with the same risks
- * (docs/proxmox.md, “Data loss hazards”).
+ * (docs/dev/proxmox.md, “Data loss hazards”).
  */
 export async function runRestore(
   world: World,

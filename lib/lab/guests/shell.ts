@@ -23,7 +23,7 @@ export type QuickOrder = Exclude<ShellCommand, { kind: 'pct' }>;
 export type QuickResult = Exclude<ShellResult, { kind: 'begun' }>;
 
 /**
- * Executes a `QuickOrder`. Writes wait during a membership change, and fail without quorum (docs/proxmox.md,
+ * Executes a `QuickOrder`. Writes wait during a membership change, and fail without quorum (docs/dev/proxmox.md,
  * “State in /etc/pve”).
  */
 export async function carryOutOrder(world: World, node: string, order: QuickOrder): Promise<QuickResult> {

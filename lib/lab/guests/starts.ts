@@ -32,7 +32,7 @@ export class Starts {
 
   /**
    * Resolves when the node can report the status of that container, or of all its containers. It cannot while one of
-   * them is starting (docs/proxmox.md, “Power”).
+   * them is starting (docs/dev/proxmox.md, “Power”).
    */
   async settled(node: string, vmid?: number): Promise<void> {
     const { core } = this.#world;

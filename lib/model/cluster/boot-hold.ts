@@ -1,7 +1,7 @@
 /**
  * The boot hold: a systemd drop-in that delays a node's `onboot` guests. A node that boots before the others gets
  * quorum about two seconds before it gets their configs, and would start originals that were failed over while it was
- * off (docs/proxmox.md, “Outdated config database”).
+ * off (docs/dev/proxmox.md, “Outdated config database”).
  */
 export const HOLD_SECONDS = 15;
 

@@ -1,4 +1,4 @@
-/** A view from a config database that has missed a failover (docs/proxmox.md, “Outdated config database”). */
+/** A view from a config database that has missed a failover (docs/dev/proxmox.md, “Outdated config database”). */
 import * as z from 'zod';
 import { Copy } from '../decision.ts';
 

@@ -109,7 +109,7 @@ export function isPeerCertificateError(status: number, raw: string): boolean {
 }
 
 /**
- * The outcome of a write, by its response status (docs/proxmox.md, “Errors”). 595: the peer could not be reached, so
+ * The outcome of a write, by its response status (docs/dev/proxmox.md, “Errors”). 595: the peer could not be reached, so
  * nothing was carried out. 596: it was reached and then stopped responding. 502 to 504 come from an intermediary that
  * may have forwarded the request. PVE never returns a success status other than 200.
  */

@@ -1,5 +1,5 @@
 /**
- * Interprets the errors of `query-url-metadata`, which is how a node reports on a connection (docs/proxmox.md,
+ * Interprets the errors of `query-url-metadata`, which is how a node reports on a connection (docs/dev/proxmox.md,
  * “Stand-alone nodes”).
  */
 import type { WitnessReport } from '../../model/cluster/pair.ts';

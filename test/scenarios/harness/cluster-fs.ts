@@ -1,6 +1,6 @@
 /**
  * Simulates /etc/pve on the nodes of a lab: real files in a temporary directory, with the measured behavior of pmxcfs
- * (docs/proxmox.md, “State in /etc/pve”). All nodes with quorum share one tree. A node that has lost quorum still sees the
+ * (docs/dev/proxmox.md, “State in /etc/pve”). All nodes with quorum share one tree. A node that has lost quorum still sees the
  * files of that moment, but all its writes fail until it regains quorum.
  */
 import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';

@@ -134,7 +134,7 @@ function checkUntestedFences(
 
 /**
  * Reports a watchdog that was armed by an HA entry that has since been removed, or that keeps a guest stopped as an
- * autostart block does (docs/proxmox.md, “Autostart block”).
+ * autostart block does (docs/dev/proxmox.md, “Autostart block”).
  */
 function checkArmedWatchdog({ name: cluster, view }: ClusterContext, node: string): DoctorFinding[] {
   if (view === null || !nodesWithArmedWatchdog(view).includes(node)) return [];
@@ -149,7 +149,7 @@ function checkArmedWatchdog({ name: cluster, view }: ClusterContext, node: strin
   ];
 }
 
-/** Nodes that run guests under HA, and so reset themselves without quorum (docs/proxmox.md, “Quorum”). */
+/** Nodes that run guests under HA, and so reset themselves without quorum (docs/dev/proxmox.md, “Quorum”). */
 function checkSelfFencing(cluster: ClusterContext): DoctorFinding[] {
   const { name, view } = cluster;
   if (view === null || quorumCriticalNodes(cluster).length === 0) return [];
