@@ -36,6 +36,7 @@ import { outdatedGate } from './copies/outdated-view.ts';
 import { afterOlderCopyStop, recoveryGate, withOlderCopyStop } from './outdated-recovery.ts';
 import { ruleOf } from '../model/gate-rules.ts';
 import { storageInCluster } from '../model/inventory/backup-storages.ts';
+import { plannedSource } from '../model/copies/copy-source.ts';
 
 /** The guests that are not `mode: off`, by priority and name. */
 export function managedGuests(inventory: Inventory): ProtectedGuest[] {
@@ -305,7 +306,7 @@ function restoreQueueGate(
   action: FailoverAction,
 ): Gate | null {
   // A failover that restores nothing needs no place in the queue.
-  if (request !== undefined || target !== undefined || action.standby !== undefined) return null;
+  if (request !== undefined || target !== undefined || !plannedSource(action).restores) return null;
   const { cluster, backup } = guest;
   const storage = storageInCluster(guest, cluster, action.takes?.backups ?? backup.storage);
   const mayBegin = preparesAhead(action) ? whyPreparationWaits : whyRestoreWaits;

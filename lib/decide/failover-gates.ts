@@ -25,7 +25,6 @@ import { copyName } from './copies/names.ts';
 import type { ClusterView, Observation } from '../model/cluster/observation.ts';
 import { PROOF_NAMES, type FailoverAction, type Gate, type Copy } from '../model/decision.ts';
 import type { ArchivedConfig } from '../model/cluster/guest-config.ts';
-import type { ObservedStandby } from '../model/copies/standby.ts';
 import type { Placement } from './target/placement.ts';
 import { isProofSufficient, proofOf, stepsToRaiseProof } from './proof/proof.ts';
 import { insufficientProofText, proofSummary, proofText } from './proof/proof-text.ts';
@@ -35,13 +34,12 @@ import { decideRetirement } from './proof/autostart-block.ts';
 import { backupListProblem, planFreshBackup } from './backups/fresh-backup.ts';
 import { configMoveGate } from './copies/same-vmid.ts';
 import { sourceStoppedBy } from './source-gate.ts';
-import { unlistedBackup } from './standby/choose.ts';
-import { archiveOf } from '../model/cluster/volid.ts';
 import { pendingWatchdog, watchdogText, withWatchdogOff } from './nodes/watchdog.ts';
 import { INTERNAL } from '../model/internal.ts';
 import { backupsForTargets, newerBackupDoubt } from './backups/storages.ts';
 import { backupStoragesText } from '../model/inventory/backup-storages.ts';
 import { homeOf } from './copies/home.ts';
+import { archiveOf } from '../model/cluster/volid.ts';
 
 export function unobservedClusterGate({ name, cluster: home }: ProtectedGuest, other: Copy): Gate {
   return fail(
@@ -176,13 +174,22 @@ function noTargetAdvice(causes: readonly Blocker['cause'][]): string {
   return 'free resources on a target node, or add another one to nodes in the inventory';
 }
 
-/** A `standby` must contain the newest backup, or an unlisted one that is newer than all listed backups. */
+export interface BackupOutcome {
+  readonly gate: Gate;
+  /** Null: a fresh backup is created, on `storage`. */
+  readonly choice: BackupChoice | null;
+  readonly storage?: string;
+  /** Names the unreachable storages that may contain a newer backup. */
+  readonly unseen?: string | null;
+}
+
+/** `unlisted`: the backup in a standby, if no storage lists it any more. */
 export function backupGate(
   input: GuestCase,
   view: ClusterView,
   current: Copy,
-  { alive, standby }: { readonly alive: boolean; readonly standby: ObservedStandby | null },
-): { gate: Gate; choice: BackupChoice | null; storage?: string; unseen?: string | null } {
+  { alive, unlisted }: { readonly alive: boolean; readonly unlisted: BackupView | null },
+): BackupOutcome {
   const { guest, observation, record, request, now } = input;
   const home = homeOf(guest, input.copies, observation);
   const targets =
@@ -192,7 +199,6 @@ export function backupGate(
   const macs = knownMacs(guest, current, observation, record);
   const wroteUntil = alive ? now : mayHaveWrittenUntil(input.state, input.inventory, current, now);
   const rules = { guest, current, macs, now, wroteUntil, named: request?.backup };
-  const unlisted = standby === null ? null : unlistedBackup(standby, { guest, current, observation });
   const backups = backupsForTargets(guest, current, targets, observation);
   const choice = chooseBackup([...backups, ...(unlisted === null ? [] : [unlisted])], rules);
   const { chosen } = choice;
@@ -204,10 +210,6 @@ export function backupGate(
   if (chosen === null) {
     const gate = noBackupGate(choice, rules, observation.backups, isConfigRead);
     return { choice, gate: unseen === null ? gate : { ...gate, evidence: `${gate.evidence}; ${unseen}` } };
-  }
-  if (standby !== null && !isSameArchive(chosen.volid, standby.source)) {
-    const evidence = `the standby was restored from ${standby.source}, but the backup to use is ${chosen.volid}`;
-    return { choice, gate: fail('standby', evidence, null) };
   }
   const doubt =
     chosen === unlisted
@@ -254,7 +256,7 @@ function noBackupGate(
       `to accept the data loss, run ${acceptLossCommand(guest, tooOld, rules)}`,
     );
   const named = rules.named?.volid;
-  if (named !== undefined && !backups.some((b) => isSameArchive(b.volid, named)))
+  if (named !== undefined && !backups.some((b) => archiveOf(b.volid) === archiveOf(named)))
     return fail(
       'backup',
       `there is no backup ${named} of ${name} on ${storages}`,
@@ -282,7 +284,3 @@ function noBackupGate(
   );
 }
 
-/** Whether two volids name the same archive, whatever their storages are called. */
-function isSameArchive(volid: string, other: string): boolean {
-  return archiveOf(volid) === archiveOf(other);
-}

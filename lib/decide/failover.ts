@@ -3,14 +3,12 @@ import { parseNodeKey } from '../model/cluster/node-key.ts';
 import { listed } from '../util/text.ts';
 import { guestLabel } from '../model/cluster/guest-kind.ts';
 import { detailOf } from '../model/cluster/guest-lookup.ts';
-import { formatAgo } from '../util/units.ts';
 import { abandonedCopies } from './gates.ts';
 import type { GuestCase } from './decision-input.ts';
 import { fail } from './gate.ts';
 import { copyName } from './copies/names.ts';
 import { nextEpoch, nextVmid, vmidInOtherCluster, vmidsOutside } from './copies/next-copy.ts';
 import type { ClusterView } from '../model/cluster/observation.ts';
-import type { BackupView } from '../model/cluster/storage.ts';
 import type { FailoverAction, Gate, Copy } from '../model/decision.ts';
 import type { ArchivedConfig } from '../model/cluster/guest-config.ts';
 import { homeOf } from './copies/home.ts';
@@ -28,19 +26,10 @@ import { standbyName, usableStandbys, type StandbyChoice } from './standby/choos
 import { createdAtByHostClock } from './backups/clocks.ts';
 import { knownMacs } from './backups/identity.ts';
 import { nodesUnableToRead } from './target/unreadable-backup.ts';
-import type { ObservedStandby } from '../model/copies/standby.ts';
-import {
-  unobservedClusterGate,
-  returnGate,
-  restoreGates,
-  targetGate,
-  proofGate,
-  backupGate,
-} from './failover-gates.ts';
-import { originOf, planBridges } from './target/bridges.ts';
-import { bridgeOf } from '../model/cluster/nets.ts';
+import { unobservedClusterGate, returnGate, restoreGates, targetGate, proofGate } from './failover-gates.ts';
 import { formerDisks } from './target/disk-layout.ts';
 import { summarizeRejections } from './backups/choose.ts';
+import { backupCandidate, standbyCandidate, type Candidate } from './candidates.ts';
 
 export interface FailoverOutcome {
   readonly gates: readonly Gate[];
@@ -57,7 +46,7 @@ export function decideFailover(input: GuestCase): FailoverOutcome {
   const { ready, unused } = standbysFor(input);
   const rejected = [...unused];
   for (const standby of ready) {
-    const outcome = decideWith(input, standby);
+    const outcome = decideWith(input, standbyCandidate(input, standby));
     if (outcome.action !== null) return outcome;
     const [bar] = [...outcome.gates].filter(({ ok }) => !ok);
     rejected.push({
@@ -65,7 +54,7 @@ export function decideFailover(input: GuestCase): FailoverOutcome {
       why: bar?.evidence ?? 'no vmid is free',
     });
   }
-  const outcome = decideWith(input, null);
+  const outcome = decideWith(input, backupCandidate(input));
   // If no action is possible, the gates explain why.
   return outcome.action === null ? outcome : { ...outcome, rejected: [...outcome.rejected, ...rejected] };
 }
@@ -101,7 +90,7 @@ function standbysFor({
   };
 }
 
-function decideWith(input: GuestCase, standby: ObservedStandby | null): FailoverOutcome {
+function decideWith(input: GuestCase, candidate: Candidate): FailoverOutcome {
   const { guest, copies, observation } = input;
   const current = copies.current;
   const view = current === null ? undefined : observation.clusters[current.cluster];
@@ -119,7 +108,7 @@ function decideWith(input: GuestCase, standby: ObservedStandby | null): Failover
   const gates: Gate[] = [source.gate];
   const fence = new Set<string>();
   let retire: FailoverAction['retire'] = 'nothing-to-do';
-  const backup = backupGate(input, view, current, { alive: source.alive, standby });
+  const backup = candidate.data(view, current, source.alive);
   const config = backup.choice?.chosen?.archived?.config ?? (source.alive ? liveConfig(view, current) : null);
   const left = abandonedCopies(input);
   for (const other of [current, ...copies.superseded, ...left]) {
@@ -187,24 +176,12 @@ function decideWith(input: GuestCase, standby: ObservedStandby | null): Failover
     unreadable: nodesUnableToRead(input, current, backup.choice?.chosen ?? null),
     only: input.request?.to ?? input.target,
   };
-  // A standby whose backup is gone supplies its own config, which already has the bridges of its node.
-  const isOwnConfig =
-    standby !== null && config === detailOf(observation.clusters[standby.cluster], standby)?.config;
-  const there: PlacementInput =
-    standby === null
-      ? where
-      : {
-          ...where,
-          isMade: true,
-          ...(isOwnConfig ? { origin: [standby] } : {}),
-          only: { cluster: standby.cluster, node: standby.node },
-          config: config === null ? null : { ...config, mounts: [] },
-        };
-  if (standby !== null) gates.push(...standbyBridgeGates(there, standby));
+  const { there, gates: own } = candidate.place(where);
+  gates.push(...own);
   const placement = choosePlacement(there);
   const [target] = placement.targets;
-  const alternatives = (standby === null ? placement : choosePlacement(where)).targets.filter(
-    (candidate) => candidate.cluster !== target?.cluster || candidate.node !== target.node,
+  const alternatives = (there === where ? placement : choosePlacement(where)).targets.filter(
+    (other) => other.cluster !== target?.cluster || other.node !== target.node,
   );
   gates.push(...restoreGates([...issues, ...placement.losses]), targetGate(guest, placement));
   const rejected = [
@@ -218,6 +195,16 @@ function decideWith(input: GuestCase, standby: ObservedStandby | null): Failover
   reserve(input.reserved, observation.clusters[target.cluster], target, takes);
   const chosen = backup.choice?.chosen ?? null;
   const stopped = source.alive ? sourceStoppedBy(input, view, current) : undefined;
+  const steps = [
+    ...fencingSteps([...fence], view, guest.cluster),
+    ...candidate.describe({
+      original: copyName(current, guest.cluster),
+      to: targetLabel(target, guest.cluster),
+      copy: guestLabel({ vmid, type: current.type }),
+      backup: chosen,
+      isStopped: stopped !== undefined,
+    }),
+  ];
   return {
     gates,
     rejected,
@@ -239,37 +226,11 @@ function decideWith(input: GuestCase, standby: ObservedStandby | null): Failover
       retire,
       ...(stopped === undefined ? {} : { stopped }),
       ...(ownVmid === undefined ? {} : { ownVmid }),
-      ...(standby === null
-        ? {}
-        : { standby: { vmid: standby.vmid, node: standby.node, volid: standby.source } }),
+      ...candidate.stored,
       takes,
     },
-    why:
-      describeAction(input, {
-        from: current,
-        to: targetLabel(target, guest.cluster),
-        vmid,
-        backup: chosen,
-        fence: [...fence],
-        alone: view.leftAlone,
-        stopped,
-        standby,
-      }) + (backup.unseen == null ? '' : `; ${backup.unseen}`),
+    why: [steps.join(', then '), ...(backup.unseen == null ? [] : [backup.unseen])].join('; '),
   };
-}
-
-/** Fails for a standby that was created before the inventory changed the bridges for its node. */
-function standbyBridgeGates(
-  { guest, current, backup, config, origin }: PlacementInput,
-  standby: ObservedStandby,
-): Gate[] {
-  if (config === null || guest.bridges === undefined) return [];
-  const { nets } = planBridges(guest, config, origin ?? originOf(guest, current, backup), standby).config;
-  return nets
-    .filter(({ key, bridge }) => bridgeOf(standby.nets[key] ?? '') !== bridge)
-    .map(({ key, bridge }) =>
-      fail('standby', `${key} of the standby is not on bridge ${bridge ?? 'none'}`, null),
-    );
 }
 
 /** The current copy's config, as its node reports it. The upcoming backup will contain the same config. */
@@ -277,55 +238,12 @@ function liveConfig(view: ClusterView, current: Copy): ArchivedConfig | null {
   return detailOf(view, current)?.config ?? null;
 }
 
-function describeAction(
-  { now, guest: { cluster: home } }: Pick<GuestCase, 'now' | 'guest'>,
-  {
-    from,
-    to,
-    vmid,
-    backup,
-    fence,
-    alone,
-    stopped,
-    standby,
-  }: {
-    from: Copy;
-    to: string;
-    vmid: number;
-    backup: BackupView | null;
-    fence: readonly string[];
-    alone: FailoverAction['lowerVotes'];
-    stopped: FailoverAction['stopped'];
-    standby: ObservedStandby | null;
-  },
-): string {
-  const original = copyName(from, home);
-  const copy = guestLabel({ vmid, type: from.type });
-  const restore = `on ${to} as ${copy}${stopped === undefined ? '' : ' (kept stopped)'}`;
-  const steps = [
-    ...(fence.length > 0
-      ? [
-          `fence ${listed(
-            fence.map((place) => targetLabel(parseNodeKey(place), home)),
-            Infinity,
-          )}`,
-        ]
-      : []),
-    ...(alone === undefined ? [] : [`lower the expected votes on ${alone.node}`]),
-    ...(standby !== null
-      ? [
-          `start the standby ${guestLabel(standby)} on ${to}, restored from the backup of ${formatAgo(standby.backupAt, now)}, to replace ${original}`,
-        ]
-      : backup === null
-        ? [
-            `${stopped === undefined ? 'stop and back up' : 'back up the stopped'} ${original}`,
-            `restore it ${restore}`,
-          ]
-        : [
-            `restore the backup of ${formatAgo(createdAtByHostClock(backup), now)} ${restore} to replace ${original}`,
-          ]),
+function fencingSteps(fence: readonly string[], { leftAlone }: ClusterView, home: string): string[] {
+  const nodes = fence.map((place) => targetLabel(parseNodeKey(place), home));
+  return [
+    ...(nodes.length === 0 ? [] : [`fence ${listed(nodes, Infinity)}`]),
+    ...(leftAlone === undefined ? [] : [`lower the expected votes on ${leftAlone.node}`]),
   ];
-  return steps.join(', then ');
 }
 
 function blockedOutcome(gate: Gate): FailoverOutcome {

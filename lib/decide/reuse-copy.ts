@@ -4,6 +4,7 @@ import { reusableCopies, withoutReusableCopies } from './copies/reusable.ts';
 import type { GuestCase } from './decision-input.ts';
 import { decideFailover, type FailoverOutcome } from './failover.ts';
 import { archiveOf } from '../model/cluster/volid.ts';
+import { plannedSource } from '../model/copies/copy-source.ts';
 
 /** Like `decideFailover`, as if the kept copies were not there. */
 export function decideWithReusableCopy(input: GuestCase): FailoverOutcome {
@@ -13,7 +14,7 @@ export function decideWithReusableCopy(input: GuestCase): FailoverOutcome {
   const kept = usable.find(({ cluster, vmid }) => cluster === action?.target.cluster && vmid === action.vmid);
   if (action === null || kept === undefined) return outcome;
   const isReusable =
-    action.standby === undefined &&
+    plannedSource(action).restores &&
     kept.node === action.target.node &&
     archiveOf(kept.source ?? '') === archiveOf(action.volid ?? '?');
   return {

@@ -3,12 +3,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { CancelledError } from '../../lib/act/operation/outcome.ts';
 import type { OperationContext } from '../../lib/act/operation/steps.ts';
-import {
-  protectStandbyBackup,
-  StandbyUnusableError,
-  startsStandby,
-  promoteStandby,
-} from '../../lib/act/copy/promote-standby.ts';
+import { protectStandbyBackup, StandbyUnusableError, promoteStandby } from '../../lib/act/copy/promote-standby.ts';
 import { PveError } from '../../lib/util/errors.ts';
 import type { FailoverAction } from '../../lib/model/decision.ts';
 import { formatLineage, parseLineage } from '../../lib/model/copies/lineage.ts';
@@ -20,6 +15,7 @@ import { dueWorld } from '../decide/world.ts';
 import { ActBench, MAY_ALL, SPEC } from './bench.ts';
 import { BACKUP, refusal } from './cluster.ts';
 import { notedAs } from '../../lib/model/step-note.ts';
+import { currentSource } from '../../lib/model/copies/copy-source.ts';
 
 const { cluster, node, vmid, nets: NETS } = seenStandby();
 const COPY = { cluster, node, vmid, epoch: 2 };
@@ -193,7 +189,7 @@ test('a missing backup does not block the promotion', async (t) => {
 test('only the first attempt uses the standby, and only if it was not found unusable', async (t) => {
   const { context, action } = await taking(t);
   const { op } = context;
-  assert.equal(startsStandby(op, action), true);
-  assert.equal(startsStandby({ ...op, attempt: 1 }, action), false);
-  assert.equal(startsStandby({ ...op, data: { ...op.data, standbyGone: true } }, action), false);
+  assert.equal(currentSource(op, action).kind, 'standby');
+  assert.equal(currentSource({ ...op, attempt: 1 }, action).kind, 'backup');
+  assert.equal(currentSource({ ...op, data: { ...op.data, standbyGone: true } }, action).kind, 'backup');
 });

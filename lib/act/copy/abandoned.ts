@@ -8,6 +8,7 @@ import { emptyGuestState } from '../../model/state/state.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import type { AttemptCopy } from './restore-once.ts';
 import { requestedRestoreStep } from './interrupted-restore.ts';
+import { plannedSource } from '../../model/copies/copy-source.ts';
 
 /** The record of the current attempt's copy; null if the operation has not touched that vmid. */
 export function asAttempt(
@@ -17,7 +18,7 @@ export function asAttempt(
 ): AbandonedCopy | null {
   const { op } = context;
   const restore = requestedRestoreStep(context, copy);
-  const takenAt = copy.vmid === action.standby?.vmid ? op.data.takenAt : undefined;
+  const takenAt = copy.vmid === plannedSource(action).vmid ? op.data.takenAt : undefined;
   const kept = action.kept !== undefined && isSameLocation(action.kept, copy) ? action.kept : undefined;
   const since = restore?.startedAt ?? takenAt ?? kept?.since;
   if (since === undefined) return null;

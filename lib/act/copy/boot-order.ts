@@ -11,6 +11,7 @@ import { waitingFor } from '../../util/waits.ts';
 import { holdsQueuePosition, priorityOf } from '../operation/restore-slot.ts';
 import { runStep, type OperationContext } from '../operation/steps.ts';
 import { DEPENDENCY_WAIT_STEP } from './dependencies.ts';
+import { plannedSource } from '../../model/copies/copy-source.ts';
 
 const STEP = 'wait for boot order';
 const POLL_INTERVAL_MS = 1_000;
@@ -20,7 +21,7 @@ export async function waitForBootOrder(context: OperationContext, action: Failov
   const { op, runtime, signal } = context;
   const waited = () => op.steps.find(({ name }) => name === STEP);
   // A standby exists to start at once, and a guest that is moved from an online node leaves the others running.
-  if (action.sourceAlive || action.standby !== undefined) return 0;
+  if (action.sourceAlive || !plannedSource(action).restores) return 0;
   if (waited() === undefined && earlierGuests(context, action).length === 0) return 0;
   await runStep(context, {
     name: STEP,

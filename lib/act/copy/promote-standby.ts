@@ -16,7 +16,6 @@ import {
 } from '../../util/errors.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { parseLineage } from '../../model/copies/lineage.ts';
-import type { Operation } from '../../model/operation.ts';
 import { STANDBY_TAG } from '../../model/copies/standby.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { protectBackup } from '../backup/protect.ts';
@@ -35,11 +34,6 @@ const TRIES = 3;
 
 /** The standby is unusable and has not been changed, so the backup is restored instead. */
 export class StandbyUnusableError extends FailedError {}
-
-/** Whether the current attempt starts a standby instead of restoring a backup. */
-export function startsStandby({ attempt, data }: Operation, { standby }: FailoverAction): boolean {
-  return standby !== undefined && attempt === 0 && data.standbyGone !== true;
-}
 
 /**
  * Claims the standby and verifies that it has the original's network. After an interruption, recognizes its copy by the

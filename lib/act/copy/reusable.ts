@@ -24,6 +24,7 @@ import { copyNotes } from './notes.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { repeatFailedReads } from '../operation/repeat-reads.ts';
+import { plannedSource } from '../../model/copies/copy-source.ts';
 
 /**
  * Keeps the copy of an operation that is rolling back. Returns a message, or null if it must be deleted. Idempotent.
@@ -88,7 +89,7 @@ function isReusable({ op }: OperationContext, copy: AttemptCopy, action: Failove
     !action.sourceAlive &&
     moved === null &&
     action.ownVmid === undefined &&
-    copy.vmid !== action.standby?.vmid &&
+    copy.vmid !== plannedSource(action).vmid &&
     (undoing?.kind === 'blocked' || undoing?.kind === 'cancelled')
   );
 }

@@ -23,6 +23,7 @@ import { retryUntilEvidence } from './wait-for-evidence.ts';
 import { gatedStart, startGate, MissingEvidenceError } from './start-gate.ts';
 import { repeatFailedReads } from '../operation/repeat-reads.ts';
 import { waitForBootOrder } from './boot-order.ts';
+import { plannedSource } from '../../model/copies/copy-source.ts';
 
 /**
  * Starts the copy. Fresh reads prove rule 1, and the lineage line is set to `live` before the start is requested: from
@@ -62,7 +63,7 @@ async function startNow(
     return `${guestLabel(copy)} is already running on ${copy.node}`;
   const wasStartRequested = op.data.startAsked;
   const fromSilent = !action.sourceAlive && !wasStartRequested;
-  const takenAt = copy.vmid === action.standby?.vmid ? op.data.takenAt : undefined;
+  const takenAt = copy.vmid === plannedSource(action).vmid ? op.data.takenAt : undefined;
   const gated = gatedStart(context, { guest, copy, from: action.from, fromSilent, takenAt });
   let sent = false;
   try {

@@ -16,7 +16,6 @@ import { closeAttempt, failAttempt, hasRequestedStart, phaseOf } from '../../mod
 import { formatDuration } from '../../util/units.ts';
 import type { AttemptCopy } from '../copy/restore-once.ts';
 import { restoreCopy } from '../copy/restore.ts';
-import { removeConflictingCopy, adoptReusableCopy } from '../copy/reusable.ts';
 import { startCopy, takeOverStopped } from '../copy/start.ts';
 import { verifyCopy } from '../copy/verify.ts';
 import {
@@ -30,17 +29,19 @@ import { quorateApi, runStep, type OperationContext, type Step } from '../operat
 import { movedConfigText } from '../original/move-config.ts';
 import { acquiresSlotLater, acquireRestoreSlot } from '../operation/restore-slot.ts';
 import { preflight, recheckTarget } from './preflight.ts';
-import { StandbyUnusableError, startsStandby, promoteStandby } from '../copy/promote-standby.ts';
+import { StandbyUnusableError } from '../copy/promote-standby.ts';
 import { isAbandoned, copiesAbandonedBy } from '../copy/abandoned.ts';
 import { pauseWithoutQuorum } from './quorum.ts';
 import { fenceUnreachableTarget, mayPowerOff, withdrawCopy, rollBack } from './rollback.ts';
 import { repeating } from '../operation/repeat-reads.ts';
+import { BACKUP_SOURCE, currentSource, plannedSource, type CopySource } from '../../model/copies/copy-source.ts';
+import { driverOf } from '../copy/source-drivers.ts';
 
 /** The steps of one attempt on one target. */
 export function attemptSteps(
   copy: AttemptCopy,
   action: FailoverAction,
-  { attempt, standby }: { readonly attempt: number; readonly standby: boolean },
+  { attempt, source }: { readonly attempt: number; readonly source: CopySource },
 ): Step[] {
   const suffix = attempt === 0 ? '' : ` #${attempt + 1}`;
   if (action.stopped !== undefined)
@@ -49,17 +50,8 @@ export function attemptSteps(
       { name: `take over${suffix}`, run: (c, r) => takeOverStopped(c, r, copy, action) },
     ];
   return [
-    repeating(
-      {
-        // Both paths share one step name, so that an earlier version resuming this journal sees that the copy exists.
-        name: `restore${suffix}`,
-        run: async (c, r) =>
-          standby
-            ? promoteStandby(c, copy, action)
-            : ((await adoptReusableCopy(c, r, copy, action)) ?? restoreCopy(c, r, copy, action)),
-      },
-      copy,
-    ),
+    // All sources share one step name, so that an earlier version resuming this journal sees that the copy exists.
+    repeating({ name: `restore${suffix}`, run: (c, r) => driverOf(source).create(c, r, copy, action) }, copy),
     { name: `start${suffix}`, run: (c, r) => startCopy(c, r, copy, action) },
     { name: `verify${suffix}`, run: (c, r) => verifyCopy(c, r, copy) },
   ];
@@ -103,7 +95,7 @@ export function firstCopy(action: FailoverAction, op: Operation): AttemptCopy {
  */
 function epochOf(action: FailoverAction, op: Operation): number {
   const { started } = op.data;
-  const above = startsStandby(op, action) || started.some((vmid) => vmid === action.standby?.vmid);
+  const above = currentSource(op, action).hasRivals || started.some((vmid) => vmid === plannedSource(action).vmid);
   return action.epoch + started.length + (above ? 1 : 0);
 }
 
@@ -116,7 +108,7 @@ async function nextCopy(context: OperationContext, action: FailoverAction): Prom
   const epoch = epochOf(action, op);
   const { cluster, node } = copyOfAttempt(action, op.attempt, action.vmid, epoch);
   const home = cluster === guest.cluster;
-  let vmid = op.data.vmid ?? (startsStandby(op, action) ? (action.standby?.vmid ?? null) : null);
+  let vmid = op.data.vmid ?? currentSource(op, action).vmid;
   vmid ??= op.attempt === 0 || action.retire === 'config-moved' ? action.vmid : null;
   if (vmid === null && home) vmid = vmidOfEpoch(guest, epoch);
   if (vmid === null) {
@@ -155,7 +147,7 @@ export async function runAttempts(
     if (error === null) return { copy, otherwise: null };
     if (error instanceof StandbyUnusableError) {
       const text = 'the standby cannot be used; restoring the backup instead';
-      Object.assign(op.data, { standbyGone: true, vmid: null, turn: !acquiresSlotLater(action, false) });
+      Object.assign(op.data, { standbyGone: true, vmid: null, turn: !acquiresSlotLater(action, BACKUP_SOURCE) });
       reporter.report({ kind: 'note', level: 'warn', container: op.container, text });
       continue;
     }
@@ -232,12 +224,10 @@ async function runAttempt(
   if (op.data.failed !== null) return causeToError(op.data.failed);
   try {
     if (op.attempt > 0) await runStep(context, repeating(recheckTargetStep(copy, action, op.attempt), copy));
-    const standby = startsStandby(op, action);
-    if (!standby) {
-      await acquireRestoreSlot(context, action, () => preflight(context, action));
-      await removeConflictingCopy(context, copy, action);
-    }
-    for (const step of attemptSteps(copy, action, { attempt: op.attempt, standby }))
+    const source = currentSource(op, action);
+    if (source.restores) await acquireRestoreSlot(context, action, () => preflight(context, action));
+    await driverOf(source).makeRoom?.(context, copy, action);
+    for (const step of attemptSteps(copy, action, { attempt: op.attempt, source }))
       await runStep(context, step);
     return null;
   } catch (error) {

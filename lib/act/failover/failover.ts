@@ -21,7 +21,6 @@ import { asAttempt, isAbandoned, recordAttempt } from '../copy/abandoned.ts';
 import { finalSteps, runFinalSteps } from '../copy/final-steps.ts';
 import { recordServiceUp } from '../operation/end.ts';
 import { waitForBackupSlot } from '../backup/backup-queue.ts';
-import { protectBackup } from '../backup/protect.ts';
 import { CancelledError, causeToError, type OperationOutcome } from '../operation/outcome.ts';
 import { checkConfigMovable, moveConfig } from '../original/move-config.ts';
 import { guardOriginal, guardSuperseded, retireOnline } from '../original/retire.ts';
@@ -32,7 +31,6 @@ import { pauseWithoutQuorum } from './quorum.ts';
 import { preflight } from './preflight.ts';
 import { proveOtherCopiesOff } from '../original/prove-off.ts';
 import { requiredLevel } from '../../decide/proof/proof.ts';
-import { protectStandbyBackup, startsStandby } from '../copy/promote-standby.ts';
 import { rollBack } from './rollback.ts';
 import { runHooks } from '../operation/hooks.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
@@ -43,6 +41,8 @@ import { hasBegun, isPastSafeRollback } from '../../model/phase.ts';
 import { archiveOriginal, archiveStepNames } from './archive-original.ts';
 import { vmidAdvice } from './vmid-advice.ts';
 import { repeating } from '../operation/repeat-reads.ts';
+import { currentSource, plannedSource } from '../../model/copies/copy-source.ts';
+import { driverOf } from '../copy/source-drivers.ts';
 
 /** The steps before the copy is created, in order. `onProven` receives whether the source's node is fenced. */
 function preparationSteps(
@@ -86,7 +86,7 @@ function preparationSteps(
   };
   const protect: Step = {
     name: 'protect backup',
-    run: (c) => (action.standby === undefined ? protectBackup : protectStandbyBackup)(c, action),
+    run: (c) => driverOf(plannedSource(action)).hold(c, action),
   };
   const retired: Step = { name: 'retire', run: (c) => retire(c, action) };
   const moved: Step = { name: 'move config', run: (c) => moveConfig(c, action) };
@@ -100,7 +100,7 @@ function preparationSteps(
 /** All step names, for a progress display. */
 export function failoverStepNames(action: FailoverAction): string[] {
   const copy = copyOfAttempt(action, 0, action.vmid, action.epoch);
-  const steps = attemptSteps(copy, action, { attempt: 0, standby: action.standby !== undefined });
+  const steps = attemptSteps(copy, action, { attempt: 0, source: plannedSource(action) });
   const names = [...preparationSteps(action), ...steps, ...finalSteps(copy)].map((s) => s.name);
   return [...archiveStepNames(action), ...names];
 }
@@ -128,7 +128,7 @@ export async function runFailover(
       await runStep(context, step);
     }
     if (!isPastSafeRollback(op)) assertNotSuspended(context);
-    if (!startsStandby(op, action))
+    if (currentSource(op, action).restores)
       await acquireRestoreSlot(context, action, () => preflight(context, action));
     if (!hasBegun(op, 'restore')) await countForLimits(context, action, isOff);
   } catch (error) {
@@ -248,7 +248,7 @@ async function retire(context: OperationContext, action: FailoverAction): Promis
   operations.save(op);
   const message = await guardOriginal(context, api, from);
   // Another host that is restoring a copy yields to the standby, and would then remove the autostart block.
-  if (action.standby !== undefined) await takeOverGuard(context, api, from, op.id);
+  if (plannedSource(action).hasRivals) await takeOverGuard(context, api, from, op.id);
   return message;
 }
 

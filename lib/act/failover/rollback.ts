@@ -46,6 +46,7 @@ import { HiddenClusterError } from '../copy/start-gate.ts';
 import { fencesOf } from '../../model/cluster/node-key.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import { beginRollback, hasBegun, stepsAt } from '../../model/phase.ts';
+import { plannedSource } from '../../model/copies/copy-source.ts';
 
 /**
  * Reverts every change and returns the outcome. `copy` may have been restored but its start was never requested, or it
@@ -269,7 +270,7 @@ async function rollBackGuard(
   const there = isOwn ? null : await readCopy(context, await quorateApi(context, copy.cluster), copy);
   if (there !== null && !isCopyOfOperation(context, there, copy))
     return `the autostart block is kept for ${guestLabel(copy)} on ${there.node}, a copy created by another ProxWarden host`;
-  if (action.standby !== undefined && (await hasCompetingCopy(context, action)))
+  if (plannedSource(action).hasRivals && (await hasCompetingCopy(context, action)))
     return 'the autostart block is kept because another ProxWarden host is creating a copy';
   const api = await quorateApi(context, action.from.cluster);
   const isRemoved = await removeGuard(context, api, action.from, context.op.id);

@@ -18,6 +18,7 @@ import { formatDuration } from '../../util/units.ts';
 import type { ActContext } from './context.ts';
 import { runStep, type OperationContext } from './steps.ts';
 import { CancelledError } from './outcome.ts';
+import { plannedSource } from '../../model/copies/copy-source.ts';
 
 /** The name of the step, which is in the journal only if the operation has to wait. */
 export const SLOT_WAIT_STEP = 'wait for turn';
@@ -43,8 +44,8 @@ export class QueuedError extends LockedError {}
  * Whether a failover is prepared while others restore, and acquires its slot just before its own restore. A failover
  * that starts a standby needs no slot.
  */
-export function acquiresSlotLater(action: FailoverAction, standby = action.standby !== undefined): boolean {
-  return !standby && waitsForOthers(action) && action.takes !== undefined && preparesAhead(action);
+export function acquiresSlotLater(action: FailoverAction, { restores } = plannedSource(action)): boolean {
+  return restores && waitsForOthers(action) && action.takes !== undefined && preparesAhead(action);
 }
 
 /** Whether the failover queues behind others. A manual request for a single guest does not. */
@@ -58,8 +59,8 @@ export function whyQueued(
   action: FailoverAction,
   running: readonly Operation[],
 ): string | null {
-  const { target, from, takes, standby } = action;
-  if (!waitsForOthers(action) || takes === undefined || standby !== undefined) return null;
+  const { target, from, takes } = action;
+  if (!waitsForOthers(action) || takes === undefined || !plannedSource(action).restores) return null;
   const others = running.map(pendingCopyOf).filter((copy) => copy !== null);
   const mayBegin = preparesAhead(action) ? whyPreparationWaits : whyRestoreWaits;
   return mayBegin(inventory.limits, others, target, `${from.cluster}/${takes.backups}`);

@@ -3,9 +3,10 @@ import type { Limits, Target } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import type { PendingCopy } from '../../model/copies/pending-copy.ts';
+import { currentSource } from '../../model/copies/copy-source.ts';
 
 /** The parts of a journal that are needed for this. */
-type JournalPart = Pick<Operation, 'id' | 'container' | 'kind' | 'status' | 'action'> & {
+type JournalPart = Pick<Operation, 'id' | 'container' | 'kind' | 'status' | 'attempt' | 'action'> & {
   readonly data: Pick<
     Operation['data'],
     'target' | 'vmid' | 'volid' | 'live' | 'turn' | 'restored' | 'undoing' | 'standbyGone'
@@ -13,18 +14,11 @@ type JournalPart = Pick<Operation, 'id' | 'container' | 'kind' | 'status' | 'act
 };
 
 /** The copy that an operation is creating; null: it creates none, or has ended. */
-export function pendingCopyOf({
-  id,
-  container,
-  kind,
-  status,
-  action,
-  data,
-}: JournalPart): PendingCopy | null {
+export function pendingCopyOf(op: JournalPart): PendingCopy | null {
+  const { id, container, kind, status, action, data } = op;
   const target = data.target ?? action?.target ?? null;
   if (status !== 'running' || target === null || (kind !== 'failover' && kind !== 'restore')) return null;
   const volid = data.volid ?? action?.volid ?? null;
-  const startsStandby = action?.standby !== undefined && data.standbyGone !== true;
   const storage = action?.takes?.backups ?? volid?.split(':')[0];
   return {
     operation: id,
@@ -32,7 +26,7 @@ export function pendingCopyOf({
     target,
     // A second attempt reports its own vmid, not that of the first.
     vmid: data.vmid ?? data.live?.vmid ?? action?.vmid ?? null,
-    restoring: !data.restored && data.undoing === null && !startsStandby,
+    restoring: !data.restored && data.undoing === null && currentSource(op, action ?? {}).restores,
     turn: data.turn,
     backups: storage === undefined ? null : `${action?.from.cluster ?? target.cluster}/${storage}`,
     takes: action?.takes ?? null,

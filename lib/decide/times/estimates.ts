@@ -4,6 +4,7 @@ import type { FailoverAction } from '../../model/decision.ts';
 import { verifiedOnlyRunning } from '../../model/step-note.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
 import { formatDuration } from '../../util/units.ts';
+import { plannedSource } from '../../model/copies/copy-source.ts';
 
 /** Archive bytes per millisecond, measured on a real cluster (docs/dev/proxmox.md, “Speed”): zstd, directory storage. */
 const RATES = { restore: 89_000, dump: 105_000 } as const;
@@ -126,8 +127,8 @@ export function createEstimator(operations: readonly Operation[]): DurationEstim
     task,
     verify: (guest, type) => lastDuration(slow, guest, type),
     wayBack(action, bytes, onlyRuns = false) {
-      const { container, from, sourceAlive, volid, target, takes, standby } = action;
-      if (standby !== undefined) return { restoreMs: 0, ...startOf(action, onlyRuns) };
+      const { container, from, sourceAlive, volid, target, takes } = action;
+      if (!plannedSource(action).restores) return { restoreMs: 0, ...startOf(action, onlyRuns) };
       const size = bytesOf({ container, verb: 'restore', bytes });
       if (size === null || !samples.restore.some((s) => predicts(s, size))) return null;
       const work = { container, type: from.type, storage: takes?.backups ?? '', bytes };

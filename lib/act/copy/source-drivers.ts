@@ -1,0 +1,41 @@
+/** How each kind of source (model/copies/copy-source.ts) becomes a copy. */
+import type { CopySource } from '../../model/copies/copy-source.ts';
+import type { FailoverAction } from '../../model/decision.ts';
+import type { StepRecord } from '../../model/operation.ts';
+import type { StepNote } from '../../model/step-note.ts';
+import { protectBackup } from '../backup/protect.ts';
+import type { OperationContext } from '../operation/steps.ts';
+import { promoteStandby, protectStandbyBackup } from './promote-standby.ts';
+import type { AttemptCopy } from './restore-once.ts';
+import { restoreCopy } from './restore.ts';
+import { adoptReusableCopy, removeConflictingCopy } from './reusable.ts';
+
+interface SourceDriver {
+  /** Keeps the data from being pruned during the failover. */
+  readonly hold: (context: OperationContext, action: FailoverAction) => Promise<StepNote>;
+  /** Frees the copy's vmid. */
+  readonly makeRoom?: (context: OperationContext, copy: AttemptCopy, action: FailoverAction) => Promise<void>;
+  /** Creates the copy, and leaves it stopped. */
+  readonly create: (
+    context: OperationContext,
+    record: StepRecord,
+    copy: AttemptCopy,
+    action: FailoverAction,
+  ) => Promise<string>;
+}
+
+const DRIVERS: Readonly<Record<CopySource['kind'], SourceDriver>> = {
+  backup: {
+    hold: protectBackup,
+    makeRoom: removeConflictingCopy,
+    create: async (...step) => (await adoptReusableCopy(...step)) ?? restoreCopy(...step),
+  },
+  standby: {
+    hold: protectStandbyBackup,
+    create: (context, _, copy, action) => promoteStandby(context, copy, action),
+  },
+};
+
+export function driverOf({ kind }: CopySource): SourceDriver {
+  return DRIVERS[kind];
+}
