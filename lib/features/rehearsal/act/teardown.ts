@@ -37,7 +37,7 @@ import { endInterruptedTasks } from './interrupted-tasks.ts';
 import { restartGuests, stoppedAmong, type RestartResult } from './guests.ts';
 import { rehearsalDataOf } from '../../../act/operation/journals.ts';
 import { rehearsalJournals } from '../../../act/operation/journals.ts';
-import { notedAs, type StepNote } from '../../../model/step-note.ts';
+import { type StepNote } from '../../../model/step-note.ts';
 import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
 
 /** For this long after a boot, a node is still autostarting its guests in their order. */
@@ -161,8 +161,9 @@ async function deleteRehearsalGuests(context: OperationContext, cluster: string)
         name,
         run: async (c, r) => {
           const said = await discard(c, r);
-          const { remains } = c.op.data;
-          if (remains !== undefined && notedAs(said).note.includes(remains)) problems.push(remains);
+          const { remains, disksLeftBy } = c.op.data;
+          if (remains !== undefined && (disksLeftBy === vmid || (await readCopy(c, api, copy)) !== null))
+            problems.push(remains);
           return said;
         },
       });
