@@ -11,6 +11,7 @@ import {
   LockedError,
   DeferredError,
   PveError,
+  rethrowIfResumable,
   rethrowUnlessExpected,
   rethrowUnlessRequestFailed,
   rethrowUnlessStepFailed,
@@ -54,6 +55,7 @@ const POLICIES: readonly (readonly [Policy, readonly string[]])[] = [
   [rethrowUnlessRequestFailed, REQUEST],
   [rethrowUnlessStepFailed, STEP],
   [rethrowUnlessExpected, [...STEP, 'locked', 'standby', 'state', 'postponed']],
+  [rethrowIfResumable, [...STEP, 'deadline', 'bug', 'text']],
 ];
 for (const [policy, tolerated] of POLICIES) {
   test(`${policy.name} tolerates only: ${tolerated.join(', ')}`, () => {
@@ -71,6 +73,7 @@ function spelledOut(source: string): string[] {
   const statements = source.replaceAll(/\s+/g, ' ').match(/\bif \([^;{}]*;/g) ?? [];
   return statements.filter(
     (statement) =>
+      /^if \(isResumable\([^)]*\)\) throw /.test(statement) ||
       // This form mistakes an interruption for a failed request.
       /^if \(!?\(?\w+ instanceof PveError\)?\) (throw|return)\b(?! error\.)/.test(statement) ||
       (/\) throw [\w.]+;$/.test(statement) &&
@@ -86,11 +89,11 @@ test('the check of the sources finds spelled-out policies, and allows specific c
     'if (error instanceof PveError) return null;',
     'if (signal.aborted || !(error instanceof PveError))\n  throw error;',
     'if (!(error instanceof ProxwardenError) || isResumable(error, context)) throw error;',
+    'if (isResumable(error, context)) throw error;',
   ];
   const specific = [
     "if (!(error instanceof PveError) || error.outcome !== 'refused') throw error;",
     'if (!(error instanceof StateError)) throw error;',
-    'if (isResumable(error, context)) throw error;',
   ];
   assert.equal(spelledOut(spelled.join('\n')).length, spelled.length);
   assert.deepEqual(spelledOut(specific.join('\n')), []);

@@ -176,11 +176,19 @@ export function rethrowUnlessStepFailed(
   signal: AbortSignal | undefined,
 ): asserts error is ProxwardenError {
   rethrowUnlessExpected(error, signal);
+  rethrowIfResumable(error, signal);
+}
+
+/**
+ * "The operation must end in order": returns even for a bug, so that the caller can roll back, clean up or close its
+ * journal. The caller still has to report the error as the operation's failure.
+ */
+export function rethrowIfResumable(error: unknown, signal: AbortSignal | undefined): void {
   if (isResumable(error, { signal })) throw error;
 }
 
 /**
- * What both policies share: bugs and interruptions are rethrown. Call it directly only around a whole job (one guest of
+ * What the first two policies share: bugs and interruptions are rethrown. Call it directly only around a whole job (one guest of
  * several, one run of a loop), where even a lost lock ends that job alone.
  */
 export function rethrowUnlessExpected(

@@ -3,7 +3,7 @@ import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
 import type { Copy } from '../../model/decision.ts';
-import { FailedError, messageOf, isResumable } from '../../util/errors.ts';
+import { FailedError, messageOf, rethrowIfResumable } from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { formatDuration, formatSize } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -87,7 +87,7 @@ export async function backUpNow(context: ActContext, guest: ProtectedGuest): Pro
     await runStep(own, step);
   } catch (error) {
     if (context.signal?.aborted !== true) {
-      if (isResumable(error, context)) throw error;
+      rethrowIfResumable(error, context.signal);
       endManualOperation(own, 'failed', messageOf(error));
       throw error;
     }

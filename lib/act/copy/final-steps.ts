@@ -2,7 +2,7 @@
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { stepLabel } from '../../model/step-names.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
-import { messageOf, rethrowUnlessStepFailed, isResumable } from '../../util/errors.ts';
+import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { runHooks } from '../operation/hooks.ts';
 import { isRetired } from '../../model/copies/lineage.ts';
 import { standbyVmids } from '../../model/copies/standby.ts';
@@ -36,7 +36,7 @@ export async function runFinalSteps(context: OperationContext, copy: AttemptCopy
     try {
       await runStep(context, step);
     } catch (error) {
-      if (isResumable(error, context)) throw error;
+      rethrowUnlessStepFailed(error, context.signal);
       warnings.push(warning(`${stepLabel(step.name)}: ${messageOf(error)}`).note);
     }
   }
@@ -75,7 +75,7 @@ async function runAfterHooks(context: OperationContext, copy: AttemptCopy): Prom
       );
     return await runHooks(context, 'after', hooks);
   } catch (error) {
-    if (isResumable(error, context)) throw error;
+    rethrowUnlessStepFailed(error, context.signal);
     return warning(messageOf(error));
   }
 }
@@ -102,7 +102,7 @@ async function backUpCopy(
     const made = await createBackup(context, record, { ...copy, purpose: 'of a new copy' });
     return made.risk === null ? made.volid : warning(made.risk);
   } catch (error) {
-    if (isResumable(error, context)) throw error;
+    rethrowUnlessStepFailed(error, context.signal);
     return warning(
       `the copy has no backup yet (${messageOf(error)}); run \`proxwarden backup ${guest.name}\``,
     );

@@ -8,7 +8,7 @@ import type { GuestKind } from '../../model/cluster/guest-kind.ts';
 import { composeDescription } from '../../model/copies/lineage.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
-import { FailedError, messageOf, isResumable } from '../../util/errors.ts';
+import { FailedError, messageOf, rethrowIfResumable } from '../../util/errors.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { restoreWithRetry } from '../backup/restore-with-retry.ts';
 import { verifyCopy } from './verify.ts';
@@ -97,7 +97,7 @@ export async function restoreManually(context: ActContext, request: ManualRestor
   } catch (error) {
     // A running restore is not stopped, because what that would leave behind has not been measured.
     if (context.signal?.aborted === true) leaveToNextRun(own);
-    if (isResumable(error, context)) throw error;
+    rethrowIfResumable(error, context.signal);
     if (action !== null && !own.op.data.startAsked)
       await runStep(own, { name: 'undo: copy', run: (c, r) => removeUnstarted(c, r, copy) });
     endManualOperation(own, 'failed', messageOf(error));

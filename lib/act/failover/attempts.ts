@@ -3,14 +3,7 @@ import { guestLabel, isTask, storedKind } from '../../model/cluster/guest-kind.t
 import { vmidInOtherCluster, vmidsOutside } from '../../decide/copies/next-copy.ts';
 import { vmidOfEpoch } from '../../model/inventory/vmid-pool.ts';
 import type { FailoverAction } from '../../model/decision.ts';
-import {
-  BlockedError,
-  FailedError,
-  messageOf,
-  rethrowUnlessRequestFailed,
-  rethrowUnlessStepFailed,
-  isResumable,
-} from '../../util/errors.ts';
+import { BlockedError, FailedError, messageOf, rethrowUnlessRequestFailed, rethrowUnlessStepFailed, rethrowIfResumable } from '../../util/errors.ts';
 import type { Operation } from '../../model/operation.ts';
 import { closeAttempt, failAttempt, hasRequestedStart, phaseOf } from '../../model/phase.ts';
 import { formatDuration } from '../../util/units.ts';
@@ -231,7 +224,8 @@ async function runAttempt(
       await runStep(context, step);
     return null;
   } catch (error) {
-    if (isResumable(error, context) || !(error instanceof Error)) throw error;
+    rethrowIfResumable(error, context.signal);
+    if (!(error instanceof Error)) throw error;
     if (!(error instanceof UnexpectedResponseError)) await pauseWithoutQuorum(context, action, error);
     return error;
   }

@@ -3,15 +3,7 @@ import { INTERNAL } from '../../model/internal.ts';
 import type { Decision } from '../../model/decision.ts';
 import { stepLabel } from '../../model/step-names.ts';
 import { startedText } from '../../decide/times/estimates.ts';
-import {
-  BlockedError,
-  FailedError,
-  LockedError,
-  messageOf,
-  DeferredError,
-  StateError,
-  isResumable,
-} from '../../util/errors.ts';
+import { BlockedError, FailedError, LockedError, messageOf, DeferredError, StateError, rethrowIfResumable } from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { hasOnlyStatusCheck } from '../../model/inventory/status-only-check.ts';
 import { emptyGuestState } from '../../model/state/state.ts';
@@ -152,7 +144,7 @@ export async function executeOperation(context: ActContext, op: Operation): Prom
       context.operations.save(op);
       clearHandOver(operation, op);
     }
-    if (isResumable(error, context)) throw error;
+    rethrowIfResumable(error, context.signal);
     await abandonCopy(operation);
     outcome = { status: error instanceof NoQuorumError ? 'failed' : 'error', text: messageOf(error) };
   }

@@ -9,7 +9,7 @@ import { suspensionGate } from '../../decide/suspensions.ts';
 import { countFailover, failoversWithinDay, failoversWithinHour } from '../../decide/limits.ts';
 import { copyKey } from '../../decide/copies/names.ts';
 import { guardName } from '../../decide/nodes/ha-guard.ts';
-import { BlockedError, FailedError, isResumable } from '../../util/errors.ts';
+import { BlockedError, FailedError, rethrowIfResumable } from '../../util/errors.ts';
 import { counted } from '../../util/text.ts';
 import { emptyGuestState } from '../../model/state/state.ts';
 import type { Operation } from '../../model/operation.ts';
@@ -132,7 +132,7 @@ export async function runFailover(
       await acquireRestoreSlot(context, action, () => preflight(context, action));
     if (!hasBegun(op, 'restore')) await countForLimits(context, action, isOff);
   } catch (error) {
-    if (isResumable(error, context)) throw error;
+    rethrowIfResumable(error, context.signal);
     return rollBack(context, action, error, firstCopy(action, op));
   }
   const answeredBefore = op.data.verifiedAt;

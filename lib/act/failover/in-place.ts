@@ -6,7 +6,7 @@ import { suspensionGate } from '../../decide/suspensions.ts';
 import type { ProbeResult } from '../../model/cluster/observation.ts';
 import { hasOnlyStatusCheck } from '../../model/inventory/status-only-check.ts';
 import type { Copy } from '../../model/decision.ts';
-import { FailedError, messageOf, PveError, isResumable } from '../../util/errors.ts';
+import { FailedError, messageOf, PveError, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { phaseOf } from '../../model/phase.ts';
 import { isWarning } from '../../model/step-note.ts';
@@ -62,7 +62,7 @@ export async function runInPlace(
   try {
     for (const step of steps) await runStep(context, step);
   } catch (error) {
-    if (isResumable(error, context)) throw error;
+    rethrowUnlessStepFailed(error, context.signal);
     if (other.answers !== null)
       return {
         status: 'error',

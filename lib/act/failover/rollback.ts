@@ -10,14 +10,7 @@ import { copyName } from '../../decide/copies/names.ts';
 import { requiredLevel } from '../../decide/proof/proof.ts';
 import { isBareVm } from '../../decide/copies/half-restored.ts';
 import { powerOffAdvice } from '../../decide/nodes/power-off-advice.ts';
-import {
-  BlockedError,
-  messageOf,
-  DeferredError,
-  ProxwardenError,
-  PveError,
-  isResumable,
-} from '../../util/errors.ts';
+import { BlockedError, messageOf, DeferredError, ProxwardenError, PveError, rethrowIfResumable, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { removeBackupProtection } from '../backup/protect.ts';
@@ -114,7 +107,7 @@ export async function rollBack(
     try {
       await runStep(context, step);
     } catch (error) {
-      if (isResumable(error, context)) throw error;
+      rethrowIfResumable(error, context.signal);
       await pauseWithoutQuorum(context, action, error);
       failures.set(step.name, error);
     }
@@ -188,7 +181,7 @@ export async function withdrawCopy(
     if (isAbandoned(context, copy)) await forgetAttemptAt(context, copy);
     return message;
   } catch (error) {
-    if (isResumable(error, context)) throw error;
+    rethrowUnlessStepFailed(error, context.signal);
     await pauseWithoutQuorum(context, action, error);
     if (!isUnreachableError(error)) throw error;
     if (attempt === null) return { note: `nothing was restored on ${copy.node}`, result: 'skipped' };

@@ -3,7 +3,7 @@
  * requests is sent, and the result is written last. An operation that is killed at any point resumes from that record.
  * For PVE tasks, see task.ts.
  */
-import { FailedError, messageOf, isResumable } from '../../util/errors.ts';
+import { FailedError, messageOf, rethrowIfResumable } from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { firstQuorate } from '../../pve/quorate.ts';
@@ -59,7 +59,7 @@ export async function runStep(context: OperationContext, step: Step): Promise<vo
     const reported = await (silences === undefined || op.data.startAsked ? run() : silences.during(run));
     Object.assign(record, notedAs(reported));
   } catch (error) {
-    if (isResumable(error, context)) throw error;
+    rethrowIfResumable(error, context.signal);
     record.status = 'failed';
     record.note = messageOf(error);
     record.endedAt = runtime.clock.now();

@@ -4,14 +4,7 @@
  * that instead. The original is not touched, and a test copy never counts as one that may serve.
  */
 import { guestLabel, storedKind } from '../../../model/cluster/guest-kind.ts';
-import {
-  BlockedError,
-  FailedError,
-  messageOf,
-  ProxwardenError,
-  PveError,
-  isResumable,
-} from '../../../util/errors.ts';
+import { BlockedError, FailedError, messageOf, ProxwardenError, PveError, rethrowIfResumable } from '../../../util/errors.ts';
 import { testCopyText, type DrillResult } from '../../../model/copies/drill.ts';
 import type { Operation, StepRecord } from '../../../model/operation.ts';
 import { formatAgo } from '../../../util/units.ts';
@@ -85,7 +78,7 @@ export async function runDrill(
     }
     op.data.drill = resultOf(op, plan, { answer, failure: null }, runtime.clock.now());
   } catch (error) {
-    if (isResumable(error, { signal: undefined })) throw error;
+    rethrowIfResumable(error, undefined);
     if (isGuestFailure(error, op))
       op.data.drill = resultOf(op, plan, { answer, failure: messageOf(error) }, runtime.clock.now());
     else stopped = error;

@@ -4,14 +4,7 @@
  */
 import { guestLabel, storedKind } from '../../../model/cluster/guest-kind.ts';
 import { rootHookSetting } from '../../drill/decide/hazards.ts';
-import {
-  BlockedError,
-  FailedError,
-  messageOf,
-  PveError,
-  isResumable,
-  withSubject,
-} from '../../../util/errors.ts';
+import { BlockedError, FailedError, messageOf, PveError, rethrowIfResumable, withSubject } from '../../../util/errors.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import { composeDescription, RETIRED_TAG, PROXWARDEN_TAG } from '../../../model/copies/lineage.ts';
 import { withLinksDown, withoutMacs } from '../../../model/cluster/nets.ts';
@@ -104,7 +97,7 @@ export async function refreshStandby(
       await runStep(own, step);
     }
   } catch (error) {
-    if (isResumable(error, { signal: undefined })) throw error;
+    rethrowIfResumable(error, undefined);
     const left = isStandbyComplete(own.op) ? null : await withCleanupSignal(own, cleanUpRefresh);
     const why = context.signal?.aborted === true ? 'interrupted' : messageOf(error);
     if (left === null) endManualOperation(own, error instanceof CancelledError ? 'cancelled' : 'failed', why);
