@@ -23,7 +23,7 @@ import { fail, waitGate, pass } from './gate.ts';
 import type { GuestCase } from './decision-input.ts';
 import { flappingGate, limitGate, nodeNeedingFence } from './limits.ts';
 import { lockGate } from './lock.ts';
-import { isHaStartRequested } from './nodes/ha-guard.ts';
+import { isHaStartRequested } from './copies/ha-guard.ts';
 import { outdatedCopy } from '../model/cluster/outdated-view.ts';
 import { outdatedGate } from './copies/outdated-view.ts';
 

@@ -1,5 +1,5 @@
 /** Reads the state of Proxmox VE's own HA manager in a cluster. */
-import { supportsHaRules } from '../decide/nodes/ha-guard.ts';
+import { supportsHaRules } from '../decide/copies/ha-guard.ts';
 import type { ClusterView } from '../model/cluster/observation.ts';
 import type { HaEntry, HaGroup, HaRule } from '../model/cluster/ha.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../util/errors.ts';

@@ -3,7 +3,7 @@ import { clustersOf } from '../decide/copies/clusters-and-vmids.ts';
 import { copiesOf } from '../decide/copies/find-copies.ts';
 import { listedPlace } from '../decide/copies/recorded-copies.ts';
 import { isInService, successorsToSeek } from '../decide/copies/unsettled.ts';
-import { isHaStartRequested } from '../decide/nodes/ha-guard.ts';
+import { isHaStartRequested } from '../decide/copies/ha-guard.ts';
 import { isHaSidOf, isSameKind, isTask } from '../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../model/cluster/guest-lookup.ts';
 import type { ClusterView, GuestDetail, Observation, PowerTask } from '../model/cluster/observation.ts';

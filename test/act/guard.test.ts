@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { removeGuard, setGuard } from '../../lib/act/original/ha-guard.ts';
-import { isStrictRule } from '../../lib/decide/nodes/ha-guard.ts';
+import { isStrictRule } from '../../lib/decide/copies/ha-guard.ts';
 import type { HaEntry, HaGroup, HaRule } from '../../lib/model/cluster/ha.ts';
 import { ActBench, SPEC } from './bench.ts';
 

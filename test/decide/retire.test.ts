@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isGuardInPlace, isGuardTestedOn, guardObstacle } from '../../lib/decide/nodes/ha-guard.ts';
+import { isGuardInPlace, isGuardTestedOn, guardObstacle } from '../../lib/decide/copies/ha-guard.ts';
 import { decideRetirement } from '../../lib/decide/proof/autostart-block.ts';
 import { copyOf, MINUTE, NOW } from './parts.ts';
 import { world, type World } from './world.ts';

@@ -8,7 +8,7 @@ import { chooseStorage } from '../../lib/features/setup/inventory/draft/storages
 import { buildDraft, clusterNameOf } from '../../lib/features/setup/inventory/draft/build.ts';
 import { chooseGuestNames, explicitVmidPools } from '../../lib/features/setup/inventory/draft/names.ts';
 import { draftText } from '../../lib/features/setup/inventory/draft/text.ts';
-import { withMovedGuests } from '../../lib/features/setup/inventory/draft/copies.ts';
+import { withMovedGuests } from '../../lib/features/setup/decide/moved-guests.ts';
 import type {
   Draft,
   SurveyedCluster,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isStrictRule } from '../../lib/decide/nodes/ha-guard.ts';
+import { isStrictRule } from '../../lib/decide/copies/ha-guard.ts';
 import { haMethods } from '../../lib/pve/resources/ha.ts';
 
 test('a rule that keeps a guest off a node does not bind it there', async () => {

@@ -10,7 +10,7 @@ import * as z from 'zod';
 import { parseDamageMark, withDamageMark } from '../../lib/decide/backups/damaged.ts';
 import { formatBackupNotes, parseBackupNotes } from '../../lib/decide/backups/notes.ts';
 import { RETIRED_CONFIG_DIRECTORY } from '../../lib/decide/copies/same-vmid.ts';
-import { guardComment, guardGroup, guardRule, hasGuardComment } from '../../lib/decide/nodes/ha-guard.ts';
+import { guardComment, guardGroup, guardRule, hasGuardComment } from '../../lib/decide/copies/ha-guard.ts';
 import {
   DRILL_TAG,
   drillDescription,

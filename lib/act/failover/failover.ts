@@ -8,7 +8,7 @@ import { guestLabel, haSid } from '../../model/cluster/guest-kind.ts';
 import { suspensionGate } from '../../decide/suspensions.ts';
 import { countFailover, failoversWithinDay, failoversWithinHour } from '../../decide/limits.ts';
 import { copyKey } from '../../decide/copies/names.ts';
-import { guardName } from '../../decide/nodes/ha-guard.ts';
+import { guardName } from '../../decide/copies/ha-guard.ts';
 import { BlockedError, FailedError, rethrowIfResumable } from '../../util/errors.ts';
 import { counted } from '../../util/text.ts';
 import { emptyGuestState } from '../../model/state/state.ts';

@@ -17,7 +17,7 @@ import {
   hasGuardComment,
   isStrictRule,
   findGuard,
-} from '../../decide/nodes/ha-guard.ts';
+} from '../../decide/copies/ha-guard.ts';
 import type { HaEntry, HaGroup, HaRule } from '../../model/cluster/ha.ts';
 import type { Copy } from '../../model/decision.ts';
 import { FailedError, PveError } from '../../util/errors.ts';

@@ -8,7 +8,7 @@ import { isRetired, parseLineage, RETIRED_TAG } from '../../model/copies/lineage
 import { parseOnbootNote } from '../../model/copies/onboot-note.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
-import { findGuard, type GuardParts } from '../../decide/nodes/ha-guard.ts';
+import { findGuard, type GuardParts } from '../../decide/copies/ha-guard.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { ActContext } from '../operation/context.ts';

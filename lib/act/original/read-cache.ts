@@ -4,7 +4,7 @@ import { storedKind } from '../../model/cluster/guest-kind.ts';
 import { mayHaveVmid } from '../../decide/copies/clusters-and-vmids.ts';
 import type { Assessment } from '../../decide/decision-input.ts';
 import { isListed } from '../../decide/copies/find-copies.ts';
-import { findGuard } from '../../decide/nodes/ha-guard.ts';
+import { findGuard } from '../../decide/copies/ha-guard.ts';
 import { detailOf, detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { isRetired, parseLineage } from '../../model/copies/lineage.ts';
 import type { Observation } from '../../model/cluster/observation.ts';

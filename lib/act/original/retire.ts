@@ -7,7 +7,7 @@ import { apiResponds } from '../../model/cluster/node-online.ts';
 import { composeDescription, isRetired, parseLineage, RETIRED_TAG } from '../../model/copies/lineage.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
 import type { Copy } from '../../model/decision.ts';
-import { isGuardInPlace } from '../../decide/nodes/ha-guard.ts';
+import { isGuardInPlace } from '../../decide/copies/ha-guard.ts';
 import { decideRetirement } from '../../decide/proof/autostart-block.ts';
 import { BlockedError, FailedError, messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import type { PveApi } from '../../pve/api.ts';

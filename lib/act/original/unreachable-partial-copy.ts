@@ -6,7 +6,7 @@
 import { guestLabel, haSid, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
-import { findGuard } from '../../decide/nodes/ha-guard.ts';
+import { findGuard } from '../../decide/copies/ha-guard.ts';
 import { proofOf } from '../../decide/proof/proof.ts';
 import { isUnstarted, type Copies } from '../../decide/copies/find-copies.ts';
 import type { Copy, Proof } from '../../model/decision.ts';

@@ -5,7 +5,7 @@ import { trackedGuests } from '../../decide/copies/removed-guests.ts';
 import { copyKey } from '../../decide/copies/names.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
-import { findGuard } from '../../decide/nodes/ha-guard.ts';
+import { findGuard } from '../../decide/copies/ha-guard.ts';
 import { InputError } from '../../util/errors.ts';
 import { observe } from '../../observe/observe.ts';
 import type { ActContext } from '../operation/context.ts';

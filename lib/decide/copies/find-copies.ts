@@ -15,7 +15,7 @@ import {
   type Rival,
   type Unsettled,
 } from './unsettled.ts';
-import { findGuard } from '../nodes/ha-guard.ts';
+import { findGuard } from './ha-guard.ts';
 import { lineageClaims, type LineageClaim } from './trusted-lineage.ts';
 import { migratedCopies, locateKnownCopy } from './migrated.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';

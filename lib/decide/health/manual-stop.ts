@@ -2,7 +2,7 @@
 import { isHaSidOf, isTask } from '../../model/cluster/guest-kind.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import type { GuestState } from '../../model/state/state.ts';
-import { isGuardInPlace, hasGuardComment } from '../nodes/ha-guard.ts';
+import { isGuardInPlace, hasGuardComment } from '../copies/ha-guard.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy, Verdict } from '../../model/decision.ts';
 import { isStopTask, lastListedTask, stoppedWithNode, type NodeStopInput } from '../nodes/shutdown.ts';

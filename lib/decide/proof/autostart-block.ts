@@ -7,7 +7,7 @@ import {
   hasGuardComment,
   isHaStartRequested,
   type GuardObstacle,
-} from '../nodes/ha-guard.ts';
+} from '../copies/ha-guard.ts';
 import { copyThatTookVmid } from '../copies/same-vmid.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { FailoverAction, Gate, Copy } from '../../model/decision.ts';

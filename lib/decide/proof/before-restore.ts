@@ -4,7 +4,7 @@ import type { Copy } from '../../model/decision.ts';
 import { isHaSidOf, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { targetLabel } from '../copies/clusters-and-vmids.ts';
-import { hasGuardComment } from '../nodes/ha-guard.ts';
+import { hasGuardComment } from '../copies/ha-guard.ts';
 import { startObjections, type StartInput } from './start.ts';
 
 export interface StartRefusal {

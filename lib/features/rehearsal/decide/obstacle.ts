@@ -9,7 +9,7 @@ import {
   whyNodeCannotRestore,
   type BackgroundWorkInput,
 } from '../../drill/decide/background-work.ts';
-import { findGuard } from '../../../decide/nodes/ha-guard.ts';
+import { findGuard } from '../../../decide/copies/ha-guard.ts';
 import { fencesOf } from '../../../model/cluster/node-key.ts';
 
 export interface RehearsalObstacle {

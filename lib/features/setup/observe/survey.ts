@@ -8,7 +8,7 @@ import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { isRetired, parseLineage, PROXWARDEN_TAG } from '../../../model/copies/lineage.ts';
 import { parseHost } from '../../../inventory/addresses.ts';
 import { RUNS_CHECK, usableAddresses, exclusionReason } from '../inventory/draft/build.ts';
-import { withMovedGuests } from '../inventory/draft/copies.ts';
+import { withMovedGuests } from '../decide/moved-guests.ts';
 import type { DraftCanary, SurveyedCluster, SurveyedGuest } from '../inventory/draft/draft.ts';
 import type { GuestView, ProbeResult } from '../../../model/cluster/observation.ts';
 import type { ProbeSpec } from '../../../model/inventory/probe.ts';

@@ -3,7 +3,7 @@ import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
 import { roleInView } from '../../../../model/copies/guest-role.ts';
 import { formatDuration } from '../../../../util/units.ts';
 import { lowestEpochOf } from '../../../../decide/copies/next-copy.ts';
-import { isGuardTestedOn } from '../../../../decide/nodes/ha-guard.ts';
+import { isGuardTestedOn } from '../../../../decide/copies/ha-guard.ts';
 import { requiredLevel } from '../../../../decide/proof/proof.ts';
 import { powerOnAdvice, poweredOffTime } from '../../../../decide/nodes/switched-off.ts';
 import type { DoctorFinding, Subject } from '../facts.ts';

@@ -7,7 +7,7 @@ import {
 import { heldAt, STANDARD_PATHS } from '../../../../model/cluster/privileges.ts';
 import { formatDuration } from '../../../../util/units.ts';
 import { nextVmid } from '../../../../decide/copies/next-copy.ts';
-import { isGuardEnforced } from '../../../../decide/nodes/ha-guard.ts';
+import { isGuardEnforced } from '../../../../decide/copies/ha-guard.ts';
 import { needsNoGuard } from '../../../../decide/proof/autostart-block.ts';
 import type { DoctorFinding, Subject } from '../facts.ts';
 import { finding, type ClusterContext, type DoctorContext } from '../context.ts';

@@ -10,7 +10,7 @@ import { unverifiedFences } from '../../../../decide/nodes/verified-fences.ts';
 import { survivorWithout } from '../predictions/surviving-node.ts';
 import { deviceVotes, quorateWithout } from '../../../../decide/nodes/quorum-without.ts';
 import { RESTART_QDEVICE, qdeviceRecipe } from './qdevice.ts';
-import { isHaStartRequested } from '../../../../decide/nodes/ha-guard.ts';
+import { isHaStartRequested } from '../../../../decide/copies/ha-guard.ts';
 import { nodesWithArmedWatchdog } from '../../../../decide/nodes/watchdog.ts';
 
 export function checkVotes(context: DoctorContext): DoctorFinding[] {

@@ -14,7 +14,7 @@ import { isLoopback } from '../../../../util/address.ts';
 import { probeHost } from '../../../../model/inventory/probe.ts';
 import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../../../model/inventory/status-only-check.ts';
 import { listed } from '../../../../util/text.ts';
-import { isHaStartRequested } from '../../../../decide/nodes/ha-guard.ts';
+import { isHaStartRequested } from '../../../../decide/copies/ha-guard.ts';
 import { offlineNodes } from '../predictions/simulate.ts';
 
 export function checkGuests(context: DoctorContext): DoctorFinding[] {

@@ -1,5 +1,5 @@
 /** Removes what `init` has created in a cluster, unless remaining ProxWarden resources still need it. */
-import { hasGuardComment } from '../../../../decide/nodes/ha-guard.ts';
+import { hasGuardComment } from '../../../../decide/copies/ha-guard.ts';
 import { rethrowUnlessRequestFailed } from '../../../../util/errors.ts';
 import { guestCommand, guestLabel } from '../../../../model/cluster/guest-kind.ts';
 import { isDrillVmid } from '../../../../model/copies/drill.ts';
