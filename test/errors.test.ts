@@ -15,7 +15,7 @@ import {
   rethrowUnlessExpected,
   rethrowUnlessRequestFailed,
   rethrowUnlessStepFailed,
-  StandbyError,
+  ReadOnlyStateError,
   StateError,
 } from '../lib/util/errors.ts';
 
@@ -28,7 +28,7 @@ const THROWN: Readonly<Record<string, unknown>> = {
   blocked: new BlockedError('blocked'),
   input: new InputError('no such guest'),
   locked: new LockedError('lease lost'),
-  standby: new StandbyError('read-only state'),
+  readOnly: new ReadOnlyStateError('read-only state'),
   state: new StateError('disk full'),
   postponed: new DeferredError('no quorum'),
   deadline: new DeadlineError(1000),
@@ -54,7 +54,7 @@ const STEP = [...REQUEST, 'failed', 'blocked', 'input'];
 const POLICIES: readonly (readonly [Policy, readonly string[]])[] = [
   [rethrowUnlessRequestFailed, REQUEST],
   [rethrowUnlessStepFailed, STEP],
-  [rethrowUnlessExpected, [...STEP, 'locked', 'standby', 'state', 'postponed']],
+  [rethrowUnlessExpected, [...STEP, 'locked', 'readOnly', 'state', 'postponed']],
   [rethrowIfResumable, [...STEP, 'deadline', 'bug', 'text']],
 ];
 for (const [policy, tolerated] of POLICIES) {

@@ -164,7 +164,7 @@ async function pollAndAct(
   { busy, moving, pendingCopies, count }: PollContext,
   execute: Executor,
 ): Promise<Pick<RunResult, 'observation' | 'decisions' | 'findings'>> {
-  const { inventory, apis, runtime, signal, silences, state } = context;
+  const { inventory, apis, runtime, signal, timeouts, state } = context;
   const before = state.read();
   const observation = await observe({
     inventory,
@@ -172,7 +172,7 @@ async function pollAndAct(
     apis,
     runtime,
     signal,
-    silences,
+    timeouts,
     only: options.only,
     useCachedCopies: true,
   });

@@ -203,7 +203,7 @@ export async function openSession(
   };
   const clients = await connectClusters(inventory, invocation, { lenient: options.lenient ?? false });
   const apis = withOneWitnessQuery(clients, inventory, { state, clock: runtime.clock });
-  const silences = createTimeoutCache(runtime.clock, signal);
+  const timeouts = createTimeoutCache(runtime.clock, signal);
   for (const text of options.quiet === true ? [] : inventory.warnings)
     reporter.report({ kind: 'note', level: 'warn', container: null, text });
   return {
@@ -217,12 +217,12 @@ export async function openSession(
     reporter,
     turns: new SlotSignal(),
     signal,
-    silences,
+    timeouts,
     notifier,
     broken,
     saveLastValid,
     async close() {
-      silences.close();
+      timeouts.close();
       delayedNotices.close();
       await reporter.end();
       await notifier.flush(signal);

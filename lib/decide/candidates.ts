@@ -44,7 +44,10 @@ export function backupCandidate(input: GuestCase): Candidate {
     describe({ original, to, copy, backup, isStopped }) {
       const where = `on ${to} as ${copy}${isStopped ? ' (kept stopped)' : ''}`;
       if (backup === null)
-        return [`${isStopped ? 'back up the stopped' : 'stop and back up'} ${original}`, `restore it ${where}`];
+        return [
+          `${isStopped ? 'back up the stopped' : 'stop and back up'} ${original}`,
+          `restore it ${where}`,
+        ];
       const age = formatAgo(createdAtByHostClock(backup), input.now);
       return [`restore the backup of ${age} ${where} to replace ${original}`];
     },

@@ -283,4 +283,3 @@ function noBackupGate(
     'create a backup, or correct backup.storage',
   );
 }
-

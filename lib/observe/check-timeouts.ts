@@ -74,11 +74,11 @@ export async function probeWithTimeoutCache(
   {
     runtime,
     signal,
-    silences,
-  }: { runtime: Runtime; signal: AbortSignal | undefined; silences: TimeoutCache },
+    timeouts,
+  }: { runtime: Runtime; signal: AbortSignal | undefined; timeouts: TimeoutCache },
 ): Promise<ProbeResult> {
   if (!isCacheable(spec)) return runtime.probe(spec, signal);
-  return silences.probes.ask(probeKey(key, spec), (inner, alive) =>
+  return timeouts.probes.ask(probeKey(key, spec), (inner, alive) =>
     probeConcurrently(spec, { runtime, signal: inner, alive }),
   );
 }
@@ -91,12 +91,12 @@ function isCacheable(spec: ProbeSpec): boolean {
 export function prestartChecks(
   { name, checks }: ProtectedGuest,
   runtime: Runtime,
-  silences: TimeoutCache,
+  timeouts: TimeoutCache,
 ): void {
   for (const spec of checks)
     // The code that awaits the result later receives the error.
     if (isCacheable(spec))
-      probeWithTimeoutCache(spec, name, { runtime, signal: undefined, silences }).catch(() => undefined);
+      probeWithTimeoutCache(spec, name, { runtime, signal: undefined, timeouts }).catch(() => undefined);
 }
 
 /**

@@ -29,5 +29,5 @@ export interface ObserveInput {
   /** false: skips service checks, for cases where an online node's status is enough. Default true. */
   readonly services?: boolean | undefined;
   /** Targets that timed out in earlier polls of this process. Default: none. */
-  readonly silences?: TimeoutCache | undefined;
+  readonly timeouts?: TimeoutCache | undefined;
 }

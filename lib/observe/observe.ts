@@ -43,18 +43,18 @@ const EXTRA_REFRESHES = 3;
  * informational, and does not wait for targets that were unresponsive in the last run.
  */
 export async function observe(input: ObserveInput): Promise<Observation> {
-  const silences = input.silences ?? createTimeoutCache(input.runtime.clock, input.signal);
+  const timeouts = input.timeouts ?? createTimeoutCache(input.runtime.clock, input.signal);
   try {
-    return await silences.during(() => observeWith({ ...input, silences }));
+    return await timeouts.during(() => observeWith({ ...input, timeouts }));
   } finally {
-    if (input.silences === undefined) silences.close();
+    if (input.timeouts === undefined) timeouts.close();
   }
 }
 
-type ResolvedInput = ObserveInput & { readonly silences: TimeoutCache };
+type ResolvedInput = ObserveInput & { readonly timeouts: TimeoutCache };
 
 async function observeWith(input: ResolvedInput): Promise<Observation> {
-  const { inventory, state, runtime, signal, silences } = input;
+  const { inventory, state, runtime, signal, timeouts } = input;
   const guests = Object.values(inventory.guests).filter(
     (c) => c.mode !== 'off' && (input.only?.has(c.name) ?? true),
   );
@@ -81,7 +81,7 @@ async function observeWith(input: ResolvedInput): Promise<Observation> {
         cluster,
         runtime,
         signal,
-        silences,
+        timeouts,
         quiet,
         cachedLineage: (guest, lists) => {
           const key = `${name}/${guest.node}/${guest.vmid}`;
@@ -132,7 +132,7 @@ async function observeWith(input: ResolvedInput): Promise<Observation> {
   }
   // An aborted read resembles a timeout, and timeouts count as evidence, so an aborted poll must not be used.
   signal?.throwIfAborted();
-  if (input.focus !== undefined) backdate(observation, guests, silences);
+  if (input.focus !== undefined) backdate(observation, guests, timeouts);
   return observation;
 }
 
@@ -171,12 +171,12 @@ function focusedGuests(
  * Backdates the observation. If a target was unresponsive before the poll and still is, the observation is only as
  * recent as the last request that got its full timeout.
  */
-function backdate(observation: Observation, guests: readonly ProtectedGuest[], silences: TimeoutCache): void {
+function backdate(observation: Observation, guests: readonly ProtectedGuest[], timeouts: TimeoutCache): void {
   const probedAt = guests.flatMap(({ name, checks }) =>
-    checks.map((spec) => silences.probes.askedAt(probeKey(name, spec)) ?? Infinity),
+    checks.map((spec) => timeouts.probes.askedAt(probeKey(name, spec)) ?? Infinity),
   );
   for (const view of Object.values(observation.clusters))
-    view.at = Math.min(view.at, oldestTimeoutIn(view, silences), ...probedAt);
+    view.at = Math.min(view.at, oldestTimeoutIn(view, timeouts), ...probedAt);
 }
 
 /** Nodes that have been unresponsive in every run up to the last one, with their addresses. */
@@ -198,7 +198,7 @@ async function runChecks(
   clusters: readonly string[],
   views: Promise<readonly ClusterView[]>,
 ) {
-  const { inventory, runtime, signal, silences, state, focus, services = true } = input;
+  const { inventory, runtime, signal, timeouts, state, focus, services = true } = input;
   const jobs = [
     ...clusters.flatMap((name) =>
       (inventory.clusters[name]?.canaries ?? []).map((spec) => ({ key: '', spec })),
@@ -223,7 +223,7 @@ async function runChecks(
           ? runtime.probe(spec, inner)
           : probeUnlessNodeFailed(await withCopy(spec, input, views), { runtime, signal: inner, dead: on });
       }
-      return probeWithTimeoutCache(spec, key, { runtime, signal: inner, silences });
+      return probeWithTimeoutCache(spec, key, { runtime, signal: inner, timeouts });
     },
     {
       clock: runtime.clock,
@@ -247,7 +247,7 @@ async function refreshStaleViews(
   deps: ReadonlyMap<string, ViewDeps>,
   tookMs: ReadonlyMap<string, number>,
 ): Promise<void> {
-  const { inventory, runtime, signal, silences } = input;
+  const { inventory, runtime, signal, timeouts } = input;
   const now = runtime.clock.now();
   const isForAction = input.focus !== undefined;
   const aged = Object.values(observation.clusters).filter(
@@ -266,7 +266,7 @@ async function refreshStaleViews(
     observation.probes = await repeatUnansweredChecks(observation.probes, inventory.guests, {
       runtime,
       signal,
-      silences,
+      timeouts,
     });
   };
   await Promise.all([

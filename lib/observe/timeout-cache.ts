@@ -176,12 +176,12 @@ export function probeKey(guest: string, spec: ProbeSpec): string {
 }
 
 /** When the oldest timed-out query behind a view started, epoch ms; Infinity: the view has none. */
-export function oldestTimeoutIn({ cluster, endpoints, nodes }: ClusterView, silences: TimeoutCache): number {
+export function oldestTimeoutIn({ cluster, endpoints, nodes }: ClusterView, timeouts: TimeoutCache): number {
   const asked = [
-    ...endpoints.map(({ endpoint }) => silences.endpoints.askedAt(`${cluster} ${endpoint}`)),
+    ...endpoints.map(({ endpoint }) => timeouts.endpoints.askedAt(`${cluster} ${endpoint}`)),
     ...nodes.flatMap(({ name, ip }) => [
-      silences.apis.askedAt(`${cluster}/${name}`),
-      silences.pings.askedAt(ip ?? ''),
+      timeouts.apis.askedAt(`${cluster}/${name}`),
+      timeouts.pings.askedAt(ip ?? ''),
     ]),
   ];
   return Math.min(...asked.filter((at) => at !== undefined));

@@ -30,7 +30,7 @@ export interface ViewDeps {
   readonly runtime: Runtime;
   readonly signal?: AbortSignal | undefined;
   /** Targets that timed out in earlier polls. Default: none, so every request gets its full timeout. */
-  readonly silences?: TimeoutCache | undefined;
+  readonly timeouts?: TimeoutCache | undefined;
   /** The lineage line of a copy that need not be read (null: it has none); undefined: the copy has to be read. */
   readonly cachedLineage?:
     | ((guest: GuestView, lists: Pick<ClusterView, 'nodes' | 'ha'>) => Lineage | null | undefined)
@@ -44,7 +44,7 @@ export interface ViewDeps {
 
 type Endpoint = Awaited<ReturnType<PveReads['endpointView']>>;
 
-type PollDeps = ViewDeps & { readonly silences: TimeoutCache };
+type PollDeps = ViewDeps & { readonly timeouts: TimeoutCache };
 
 /**
  * The cluster's view through the first quorate endpoint that responds; with `via: null` and the reasons if there is
@@ -52,13 +52,13 @@ type PollDeps = ViewDeps & { readonly silences: TimeoutCache };
  */
 export async function clusterView(deps: ViewDeps): Promise<ClusterView> {
   const { runtime, signal } = deps;
-  const silences = deps.silences ?? createTimeoutCache(runtime.clock, signal);
+  const timeouts = deps.timeouts ?? createTimeoutCache(runtime.clock, signal);
   // The age of the whole view counts from the first request.
   const at = runtime.clock.now();
   try {
-    return { ...(await readClusterView({ ...deps, silences })), at };
+    return { ...(await readClusterView({ ...deps, timeouts })), at };
   } finally {
-    if (deps.silences === undefined) silences.close();
+    if (deps.timeouts === undefined) timeouts.close();
   }
 }
 
@@ -99,7 +99,7 @@ async function orProblem<T>(
   }
 }
 
-function pollEndpoint({ api, cluster, silences, quiet }: PollDeps, endpoint: string): Promise<Endpoint> {
+function pollEndpoint({ api, cluster, timeouts, quiet }: PollDeps, endpoint: string): Promise<Endpoint> {
   const node = [...(quiet ?? [])].find(([name, ip]) => isEndpointOfNode({ name, ip }, endpoint))?.[0];
   const assumed: Endpoint | undefined =
     node === undefined
@@ -116,7 +116,7 @@ function pollEndpoint({ api, cluster, silences, quiet }: PollDeps, endpoint: str
           standalone: false,
           nodes: [],
         };
-  return silences.endpoints.ask(
+  return timeouts.endpoints.ask(
     `${cluster.name} ${endpoint}`,
     (signal) => api.endpointView(endpoint, { signal, timeoutMs: ENDPOINT_DEADLINE_MS }),
     assumed,
@@ -157,16 +157,16 @@ function endpointProblems(endpoints: readonly EndpointView[]): string[] {
 /** Reads everything that an endpoint shows, whether it has quorum or not. Rejects as its calls do. */
 export async function viewThrough(deps: ViewDeps, endpoint: Endpoint): Promise<ClusterView> {
   const { runtime, signal, cluster } = deps;
-  const silences = deps.silences ?? createTimeoutCache(runtime.clock, signal);
+  const timeouts = deps.timeouts ?? createTimeoutCache(runtime.clock, signal);
   const at = runtime.clock.now();
   try {
     return {
       ...emptyView(cluster.name, [endpoint]),
-      ...(await fullView({ ...deps, silences }, endpoint)),
+      ...(await fullView({ ...deps, timeouts }, endpoint)),
       at,
     };
   } finally {
-    if (deps.silences === undefined) silences.close();
+    if (deps.timeouts === undefined) timeouts.close();
   }
 }
 
@@ -218,7 +218,7 @@ async function fullView(deps: PollDeps, chosen: Endpoint) {
  * whether it replies to a ping.
  */
 async function nodeView(
-  { api, cluster, runtime, signal, silences, quiet }: PollDeps,
+  { api, cluster, runtime, signal, timeouts, quiet }: PollDeps,
   node: { name: string; online: boolean; ip: string | null },
 ): Promise<NodeView> {
   const view: NodeView = {
@@ -238,12 +238,12 @@ async function nodeView(
   if (!node.online) {
     const assumed = quiet?.has(node.name) === true ? false : undefined;
     const [apiAnswers, pingAnswers] = await Promise.all([
-      silences.apis.ask(
+      timeouts.apis.ask(
         `${cluster.name}/${node.name}`,
         (inner) => api.nodeAnswers(node.name, { signal: inner, timeoutMs: NODE_DEADLINE_MS }),
         assumed,
       ),
-      silences.pings.ask(node.ip ?? '', (inner) => pingNode(runtime, node.ip, inner), assumed),
+      timeouts.pings.ask(node.ip ?? '', (inner) => pingNode(runtime, node.ip, inner), assumed),
     ]);
     return { ...view, apiAnswers, pingAnswers };
   }

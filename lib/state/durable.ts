@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import type { SyncAdapter } from 'lowdb';
 import type * as z from 'zod';
-import { StandbyError, StateError } from '../util/errors.ts';
+import { ReadOnlyStateError, StateError } from '../util/errors.ts';
 import { readRegularFile } from '../util/read-file.ts';
 import { syncDirectory } from '../util/directory.ts';
 import { plainText } from '../util/text.ts';
@@ -64,14 +64,14 @@ export function fileFailure(
   const onCluster = path.startsWith(`${CLUSTER_FS}/`);
   // When quorum is lost, pmxcfs returns EPERM for calls in progress, and EACCES from then on.
   if (onCluster && (code === 'EACCES' || code === 'EPERM'))
-    return new StandbyError(
+    return new ReadOnlyStateError(
       `cannot ${what}: this node has no quorum, so its cluster file system is read-only; ${consequence}`,
       { hint: 'ProxWarden continues on the nodes that have quorum', cause: error },
     );
   // The node lost contact with the cluster during a write: EBUSY, or EIO since pve-cluster 9.1.10 (per Proxmox's
   // source).
   if (onCluster && (code === 'EBUSY' || code === 'EIO'))
-    return new StandbyError(
+    return new ReadOnlyStateError(
       `cannot ${what}: this node lost its connection to the cluster during the write, so the change may or may not have reached the other nodes`,
       { hint: 'the next run reads the stored state and continues from there', cause: error },
     );
@@ -82,7 +82,7 @@ export function fileFailure(
 
 /**
  * Replaces the file's content, which is on disk when this returns. Mode 0600. `beforeReplace` is called just before the
- * replacement; if it throws, the old file stays. Throws StateError (StandbyError on pmxcfs without quorum); unless the
+ * replacement; if it throws, the old file stays. Throws StateError (ReadOnlyStateError on pmxcfs without quorum); unless the
  * error states otherwise, the old file is unchanged.
  */
 export function writeDurable(path: string, text: string | Buffer, beforeReplace?: () => void): void {

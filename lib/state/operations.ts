@@ -100,7 +100,7 @@ export interface OperationStore {
   seize(id: string, change: (op: Operation) => Operation): void;
   /**
    * Call this right before every request: it throws LockedError unless the journal still names this process; on pmxcfs
-   * also StandbyError when the lease can't be renewed there.
+   * also ReadOnlyStateError when the lease can't be renewed there.
    */
   assertLease(op: Operation): void;
 }

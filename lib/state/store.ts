@@ -22,7 +22,7 @@ export interface StateStore {
   readonly local: string;
   /** Throws InputError when the directory's file system is known to be unsafe for the state. */
   assertSupported(): void;
-  /** Like assertSupported, and throws StandbyError when the state is currently read-only: on pmxcfs without quorum. */
+  /** Like assertSupported, and throws ReadOnlyStateError when the state is currently read-only: on pmxcfs without quorum. */
   assertWritable(): void;
   /**
    * The state as it was last written, frozen. It is empty when there is none yet, and paused when it was lost. Throws

@@ -96,7 +96,7 @@ export class LockedError extends ProxwardenError {
  * This ProxWarden host must not act now, because nothing could be journalled; other hosts may. Its unfinished work
  * stays in the journal, for the host that resumes it. Exit 5.
  */
-export class StandbyError extends LockedError {
+export class ReadOnlyStateError extends LockedError {
   constructor(message: string, extra: ErrorDetails = {}) {
     super(message, extra, EXIT.inconclusive);
   }

@@ -3,7 +3,11 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { CancelledError } from '../../lib/act/operation/outcome.ts';
 import type { OperationContext } from '../../lib/act/operation/steps.ts';
-import { protectStandbyBackup, StandbyUnusableError, promoteStandby } from '../../lib/act/copy/promote-standby.ts';
+import {
+  protectStandbyBackup,
+  StandbyUnusableError,
+  promoteStandby,
+} from '../../lib/act/copy/promote-standby.ts';
 import { PveError } from '../../lib/util/errors.ts';
 import type { FailoverAction } from '../../lib/model/decision.ts';
 import { formatLineage, parseLineage } from '../../lib/model/copies/lineage.ts';

@@ -23,33 +23,33 @@ function ran(t: TestContext, found: Partial<RunResult> = {}) {
   };
   const pace = { forMs: 55 * SECOND, everyMs: 10 * SECOND };
   const folder = tempFolder(t);
-  const glances = new QuickPoller(pace, { runtime, signal: new AbortController().signal, folder });
+  const quickPolls = new QuickPoller(pace, { runtime, signal: new AbortController().signal, folder });
   const w = world().record('dns', { successes: 2 });
   const { inventory, observation, state } = w;
   const calm = { observation, state, decisions: w.decisions(), outcomes: [], findings: [], problems: [] };
-  const note = (): void => glances.recordFullRun(NOW, RUN, inventory, { ...calm, ...found });
+  const note = (): void => quickPolls.recordFullRun(NOW, RUN, inventory, { ...calm, ...found });
   note();
-  return { clock, glances, service, note, folder };
+  return { clock, quickPolls, service, note, folder };
 }
 
 test('the result of the last run stays valid for up to a minute while all checks pass', async (t) => {
-  const { clock, glances } = ran(t);
+  const { clock, quickPolls } = ran(t);
   await clock.advance(50 * SECOND);
-  assert.equal(await glances.pollIfHealthy(), RUN);
+  assert.equal(await quickPolls.pollIfHealthy(), RUN);
   // The next poll would come too late.
   await clock.advance(1);
-  assert.equal(await glances.pollIfHealthy(), null);
+  assert.equal(await quickPolls.pollIfHealthy(), null);
 });
 
 test('the time of the last poll advances only with polls that pass', async (t) => {
-  const { clock, glances, service, folder } = ran(t);
+  const { clock, quickPolls, service, folder } = ran(t);
   assert.equal(lastPollAt(folder, NOW), NOW);
   await clock.advance(40 * SECOND);
-  await glances.pollIfHealthy();
+  await quickPolls.pollIfHealthy();
   assert.equal(lastPollAt(folder, NOW), NOW + 40 * SECOND);
   service.answers = false;
   await clock.advance(10 * SECOND);
-  await glances.pollIfHealthy();
+  await quickPolls.pollIfHealthy();
   assert.equal(lastPollAt(folder, NOW), NOW + 40 * SECOND);
   // The file belongs to a directory that was copied since, or to an older run.
   assert.equal(lastPollAt(folder, NOW - 30 * SECOND), NOW - 30 * SECOND);
@@ -57,10 +57,10 @@ test('the time of the last poll advances only with polls that pass', async (t) =
 });
 
 test('a failed check triggers a full run', async (t) => {
-  const { clock, glances, service } = ran(t);
+  const { clock, quickPolls, service } = ran(t);
   service.answers = false;
   await clock.advance(10 * SECOND);
-  assert.equal(await glances.pollIfHealthy(), null);
+  assert.equal(await quickPolls.pollIfHealthy(), null);
 });
 
 test('a run with an operation, a finding or a problem is followed by another full run', async (t) => {
@@ -70,5 +70,5 @@ test('a run with an operation, a finding or a problem is followed by another ful
     { findings: [{ container: 'dns', text: 'two of them', act: null }] },
     { problems: [{ kind: 'sight', text: 'cluster home: pve3 does not answer' }] },
   ] as const)
-    assert.equal(await ran(t, found).glances.pollIfHealthy(), null);
+    assert.equal(await ran(t, found).quickPolls.pollIfHealthy(), null);
 });

@@ -175,8 +175,24 @@ test('the restore after a failed standby counts toward the restore limits', () =
   const decided = dueWorld().decides().action;
   assert.ok(decided !== null);
   const action = { ...decided, standby: { vmid: 998_000_101, node: 'pve2', volid: decided.volid ?? '' } };
-  const data = { target: null, vmid: null, volid: null, live: null, turn: true, restored: false, undoing: null };
-  const op: Making = { id: 'op-1', container: 'dns', kind: 'failover', status: 'running', attempt: 0, action, data };
+  const data = {
+    target: null,
+    vmid: null,
+    volid: null,
+    live: null,
+    turn: true,
+    restored: false,
+    undoing: null,
+  };
+  const op: Making = {
+    id: 'op-1',
+    container: 'dns',
+    kind: 'failover',
+    status: 'running',
+    attempt: 0,
+    action,
+    data,
+  };
   assert.equal(pendingCopyOf(op)?.restoring, false);
   assert.equal(pendingCopyOf({ ...op, data: { ...data, standbyGone: true } })?.restoring, true);
   assert.equal(pendingCopyOf({ ...op, attempt: 1 })?.restoring, true);
@@ -194,7 +210,15 @@ test('operations that create no copy, or have ended, reserve nothing', () => {
     restored: false,
     undoing: null,
   };
-  const op: Making = { id: 'op-1', container: 'dns', kind: 'failover', status: 'running', attempt: 0, action, data };
+  const op: Making = {
+    id: 'op-1',
+    container: 'dns',
+    kind: 'failover',
+    status: 'running',
+    attempt: 0,
+    action,
+    data,
+  };
   const read = (patch: Partial<Making>): PendingCopy | null => pendingCopyOf({ ...op, ...patch });
   assert.deepEqual(read({}), {
     operation: 'op-1',

@@ -6,7 +6,7 @@ import { createTimeoutCache } from '../../lib/observe/timeout-cache.ts';
 /** An API that responds within 5 ms, or times out after three seconds. */
 function open() {
   const clock = new VirtualClock();
-  const silences = createTimeoutCache(clock, undefined);
+  const timeouts = createTimeoutCache(clock, undefined);
   const node = { dead: true, asked: 0 };
   const ask = async (signal: AbortSignal): Promise<boolean> => {
     node.asked += 1;
@@ -16,18 +16,18 @@ function open() {
   };
   const hear = async (recalled?: boolean) => {
     const from = clock.now();
-    const answer = await clock.run(silences.apis.ask('home/pve1', ask, recalled));
-    const at = silences.apis.askedAt('home/pve1') ?? clock.now();
+    const answer = await clock.run(timeouts.apis.ask('home/pve1', ask, recalled));
+    const at = timeouts.apis.askedAt('home/pve1') ?? clock.now();
     return { answer, tookMs: clock.now() - from, ageMs: clock.now() - at };
   };
-  return { clock, silences, node, hear };
+  return { clock, timeouts, node, hear };
 }
 
 test('an unresponsive node gets its full timeout once, and only a brief wait while it is queried continuously', async () => {
-  const { clock, silences, node, hear } = open();
+  const { clock, timeouts, node, hear } = open();
   assert.deepEqual(await hear(), { answer: false, tookMs: 3_000, ageMs: 3_000 });
   let over = (): void => undefined;
-  const work = silences.during(() => new Promise<void>((resolve) => (over = resolve)));
+  const work = timeouts.during(() => new Promise<void>((resolve) => (over = resolve)));
   await clock.advance(300);
   assert.deepEqual(await hear(), { answer: false, tookMs: 200, ageMs: 3_500 });
   // However long the work takes, the silence is never older than this.
@@ -75,23 +75,23 @@ test('an informational poll assumes that a node is still unresponsive unless it 
 });
 
 test('the response to an earlier request is not taken for a current one', async () => {
-  const { clock, silences, hear } = open();
+  const { clock, timeouts, hear } = open();
   const answers = [true, false];
   const ask = async (): Promise<boolean> => {
     const answer = answers.shift() ?? false;
     await clock.sleep(1_000);
     return answer;
   };
-  const first = silences.apis.ask('home/pve2', ask);
+  const first = timeouts.apis.ask('home/pve2', ask);
   await clock.advance(500);
   // The node has been stopped since, so its state at the first request proves nothing.
-  const second = await clock.run(silences.apis.ask('home/pve2', ask));
+  const second = await clock.run(timeouts.apis.ask('home/pve2', ask));
   assert.deepEqual([await first, second], [true, false]);
   assert.equal((await hear()).answer, false);
 });
 
 test('a sign of life is not missed, however slow the response', async () => {
-  const { clock, silences } = open();
+  const { clock, timeouts } = open();
   const ask = async (signal: AbortSignal, alive: () => void): Promise<boolean> => {
     const { dead } = door;
     if (!dead) alive();
@@ -99,16 +99,16 @@ test('a sign of life is not missed, however slow the response', async () => {
     return !dead;
   };
   const door = { dead: true };
-  assert.equal(await clock.run(silences.apis.ask('home/pve1', ask)), false);
+  assert.equal(await clock.run(timeouts.apis.ask('home/pve1', ask)), false);
   door.dead = false;
-  assert.equal(await clock.run(silences.apis.ask('home/pve1', ask)), true);
+  assert.equal(await clock.run(timeouts.apis.ask('home/pve1', ask)), true);
 });
 
 test('no more requests are sent after the session ends', async () => {
-  const { clock, silences, node } = open();
+  const { clock, timeouts, node } = open();
   const ask = (signal: AbortSignal): Promise<boolean> => clock.sleep(3_000, signal).then(() => false);
-  const asked = silences.apis.ask('home/pve1', ask);
-  silences.close();
+  const asked = timeouts.apis.ask('home/pve1', ask);
+  timeouts.close();
   await assert.rejects(clock.run(asked), /the timeout cache is closed/);
   assert.equal(node.asked, 0);
 });

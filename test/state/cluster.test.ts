@@ -15,7 +15,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { before, describe, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
-import { LockedError, StandbyError } from '../../lib/util/errors.ts';
+import { LockedError, ReadOnlyStateError } from '../../lib/util/errors.ts';
 import { VirtualClock } from '../../lib/lab/virtual-clock.ts';
 import { lockAt } from '../../lib/state/lock/cluster-lock.ts';
 import { appendEvents, readEvents } from '../../lib/state/events.ts';
@@ -139,10 +139,10 @@ describe('a state directory on pmxcfs', () => {
     await cluster.on('pve3', async () => {
       const state = cluster.state();
       assert.equal(state.read().lastRunAt, 5);
-      assert.throws(() => state.assertWritable(), StandbyError);
+      assert.throws(() => state.assertWritable(), ReadOnlyStateError);
       await assert.rejects(
         state.update(() => undefined),
-        { name: 'StandbyError', exitCode: 5, message: /this node has no quorum.*nothing was changed/ },
+        { name: 'ReadOnlyStateError', exitCode: 5, message: /this node has no quorum.*nothing was changed/ },
       );
     });
     cluster.online.add('pve3');
@@ -266,8 +266,8 @@ describe('leases on pmxcfs', () => {
     cluster.lose('pve1');
     assert.equal(store.as((s) => s.load(ID)).lease.pid, op.lease.pid, 'the node still reads its own lease');
     await cluster.clock.advance(3_000);
-    assert.throws(() => store.as((s) => s.assertLease(op)), StandbyError);
-    assert.throws(() => store.as((s) => s.save(op)), StandbyError);
+    assert.throws(() => store.as((s) => s.assertLease(op)), ReadOnlyStateError);
+    assert.throws(() => store.as((s) => s.save(op)), ReadOnlyStateError);
   });
 
   test('are taken over after 1 minute from an offline node, and after 15 minutes from an online node', async () => {
@@ -302,10 +302,10 @@ describe('leases on pmxcfs', () => {
     cluster.lose('pve2');
     await cluster.clock.advance(3_600_000);
     const minority = cluster.operations('pve2');
-    assert.throws(() => minority.as((s) => s.claim(s.load(ID))), StandbyError);
+    assert.throws(() => minority.as((s) => s.claim(s.load(ID))), ReadOnlyStateError);
     assert.throws(
       () => minority.as((s) => s.create(draftOperation('op-20260101T000000-000002', 'web'))),
-      StandbyError,
+      ReadOnlyStateError,
     );
   });
 });

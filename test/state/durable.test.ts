@@ -13,7 +13,7 @@ import {
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import * as z from 'zod';
-import { StandbyError } from '../../lib/util/errors.ts';
+import { ReadOnlyStateError } from '../../lib/util/errors.ts';
 import { DurableJson, fileFailure, removeStaleTempFiles, writeDurable } from '../../lib/state/durable.ts';
 import { describeBadJson } from '../../lib/state/json-position.ts';
 import { scratch } from './children.ts';
@@ -157,7 +157,7 @@ test('a node that loses quorum during a write reports that, and leaves its work 
   for (const code of ['EIO', 'EBUSY']) {
     const error = Object.assign(new Error(code), { code });
     const said = fileFailure('/etc/pve/proxwarden/state.json', 'write /etc/pve/proxwarden/state.json', error);
-    assert.ok(said instanceof StandbyError, code);
+    assert.ok(said instanceof ReadOnlyStateError, code);
     assert.match(
       said.message,
       /lost its connection to the cluster during the write, so the change may or may not have/,

@@ -226,7 +226,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/observe/timeout-cache.ts': {
     limit: 'each request has a deadline; a target that just timed out gets 0.2 s',
     stop: 'the poll ends, and all its requests with it',
-    tests: ['observe/silences.test.ts'],
+    tests: ['observe/timeouts.test.ts'],
   },
   'lib/pve/task.ts': poll('four hours for a task, a minute without its status', 'pve/task.test.ts'),
   'lib/pve/http/tickets.ts': deadline('the call’s deadline', PEERS),

@@ -3,7 +3,14 @@ import { guestLabel, isTask, storedKind } from '../../model/cluster/guest-kind.t
 import { vmidInOtherCluster, vmidsOutside } from '../../decide/copies/next-copy.ts';
 import { vmidOfEpoch } from '../../model/inventory/vmid-pool.ts';
 import type { FailoverAction } from '../../model/decision.ts';
-import { BlockedError, FailedError, messageOf, rethrowUnlessRequestFailed, rethrowUnlessStepFailed, rethrowIfResumable } from '../../util/errors.ts';
+import {
+  BlockedError,
+  FailedError,
+  messageOf,
+  rethrowUnlessRequestFailed,
+  rethrowUnlessStepFailed,
+  rethrowIfResumable,
+} from '../../util/errors.ts';
 import type { Operation } from '../../model/operation.ts';
 import { closeAttempt, failAttempt, hasRequestedStart, phaseOf } from '../../model/phase.ts';
 import { formatDuration } from '../../util/units.ts';
@@ -27,7 +34,12 @@ import { isAbandoned, copiesAbandonedBy } from '../copy/abandoned.ts';
 import { pauseWithoutQuorum } from './quorum.ts';
 import { fenceUnreachableTarget, mayPowerOff, withdrawCopy, rollBack } from './rollback.ts';
 import { repeating } from '../operation/repeat-reads.ts';
-import { BACKUP_SOURCE, currentSource, plannedSource, type CopySource } from '../../model/copies/copy-source.ts';
+import {
+  BACKUP_SOURCE,
+  currentSource,
+  plannedSource,
+  type CopySource,
+} from '../../model/copies/copy-source.ts';
 import { driverOf } from '../copy/source-drivers.ts';
 
 /** The steps of one attempt on one target. */
@@ -88,7 +100,8 @@ export function firstCopy(action: FailoverAction, op: Operation): AttemptCopy {
  */
 function epochOf(action: FailoverAction, op: Operation): number {
   const { started } = op.data;
-  const above = currentSource(op, action).hasRivals || started.some((vmid) => vmid === plannedSource(action).vmid);
+  const above =
+    currentSource(op, action).hasRivals || started.some((vmid) => vmid === plannedSource(action).vmid);
   return action.epoch + started.length + (above ? 1 : 0);
 }
 
@@ -140,7 +153,11 @@ export async function runAttempts(
     if (error === null) return { copy, otherwise: null };
     if (error instanceof StandbyUnusableError) {
       const text = 'the standby cannot be used; restoring the backup instead';
-      Object.assign(op.data, { standbyGone: true, vmid: null, turn: !acquiresSlotLater(action, BACKUP_SOURCE) });
+      Object.assign(op.data, {
+        standbyGone: true,
+        vmid: null,
+        turn: !acquiresSlotLater(action, BACKUP_SOURCE),
+      });
       reporter.report({ kind: 'note', level: 'warn', container: op.container, text });
       continue;
     }

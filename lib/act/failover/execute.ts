@@ -3,7 +3,15 @@ import { INTERNAL } from '../../model/internal.ts';
 import type { Decision } from '../../model/decision.ts';
 import { stepLabel } from '../../model/step-names.ts';
 import { startedText } from '../../decide/times/estimates.ts';
-import { BlockedError, FailedError, LockedError, messageOf, DeferredError, StateError, rethrowIfResumable } from '../../util/errors.ts';
+import {
+  BlockedError,
+  FailedError,
+  LockedError,
+  messageOf,
+  DeferredError,
+  StateError,
+  rethrowIfResumable,
+} from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { hasOnlyStatusCheck } from '../../model/inventory/status-only-check.ts';
 import { emptyGuestState } from '../../model/state/state.ts';

@@ -78,16 +78,16 @@ async function decideAgain(context: OperationContext, action: FailoverAction): P
  * preflight's. The fence still reads all of them itself.
  */
 function startChecksEarly(
-  { op, inventory, state, runtime, silences }: OperationContext,
+  { op, inventory, state, runtime, timeouts }: OperationContext,
   { fence }: FailoverAction,
 ): void {
   const isPastFence = hasBegun(op, 'fence');
-  if (fence.length === 0 || isPastFence || silences === undefined) return;
+  if (fence.length === 0 || isPastFence || timeouts === undefined) return;
   for (const [name, { current }] of Object.entries(state.read().containers)) {
     const guest = inventory.guests[name];
     const isOnNode = current !== null && fence.includes(`${current.cluster}/${current.node}`);
     if (isOnNode && name !== op.container && guest !== undefined && guest.mode !== 'off')
-      prestartChecks(guest, runtime, silences);
+      prestartChecks(guest, runtime, timeouts);
   }
 }
 
@@ -160,14 +160,14 @@ export async function recheckTarget(
 
 /** Reads only a cluster's resource lists, to compute its free capacity. Runs no service checks. */
 async function observeLists(
-  { apis, inventory, runtime, signal, silences }: OperationContext,
+  { apis, inventory, runtime, signal, timeouts }: OperationContext,
   name: string,
 ): Promise<Observation> {
   const api = apis.get(name);
   const cluster = inventory.clusters[name];
   if (api === undefined || cluster === undefined)
     throw new FailedError(`cluster ${name} is no longer in the inventory`);
-  const view = await clusterView({ api, cluster, runtime, signal, silences });
+  const view = await clusterView({ api, cluster, runtime, signal, timeouts });
   return {
     version: 2,
     at: view.at,

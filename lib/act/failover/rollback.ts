@@ -10,7 +10,15 @@ import { copyName } from '../../decide/copies/names.ts';
 import { requiredLevel } from '../../decide/proof/proof.ts';
 import { isBareVm } from '../../decide/copies/half-restored.ts';
 import { powerOffAdvice } from '../../decide/nodes/power-off-advice.ts';
-import { BlockedError, messageOf, DeferredError, ProxwardenError, PveError, rethrowIfResumable, rethrowUnlessStepFailed } from '../../util/errors.ts';
+import {
+  BlockedError,
+  messageOf,
+  DeferredError,
+  ProxwardenError,
+  PveError,
+  rethrowIfResumable,
+  rethrowUnlessStepFailed,
+} from '../../util/errors.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { removeBackupProtection } from '../backup/protect.ts';

@@ -1,5 +1,5 @@
 /** Finds and cancels operations that rely on a node being off. */
-import { BlockedError, StandbyError, StateError } from '../../util/errors.ts';
+import { BlockedError, ReadOnlyStateError, StateError } from '../../util/errors.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import { beginRollback, hasRequestedStart, phaseOf } from '../../model/phase.ts';
@@ -75,7 +75,7 @@ export async function revokeFenceProof(
   } catch (error) {
     // A state in /etc/pve is read-only without quorum. The operations then cannot continue either, and read the fence
     // again before any start. Only a confirmation would still mislead them.
-    const isReadOnly = error instanceof StandbyError || error instanceof StateError;
+    const isReadOnly = error instanceof ReadOnlyStateError || error instanceof StateError;
     if (!isReadOnly || (isConfirmed && waiting.length > 0)) throw error;
     return [];
   }

@@ -126,15 +126,15 @@ async function assertMayFence(
   guest: ProtectedGuest,
   { cluster, node }: Target,
 ): Promise<string[]> {
-  const { inventory, runtime, signal, silences, state } = context;
+  const { inventory, runtime, signal, timeouts, state } = context;
   const startedAt = runtime.clock.now();
   const observation = await observeGuestFresh(context, guest, { neighbours: true, backups: false });
   // A fence device that doesn't respond delays the observation by seconds, in which the node may have returned.
-  if (runtime.clock.now() - startedAt > SLOW_MS && silences !== undefined)
+  if (runtime.clock.now() - startedAt > SLOW_MS && timeouts !== undefined)
     observation.probes = await repeatUnansweredChecks(observation.probes, inventory.guests, {
       runtime,
       signal,
-      silences,
+      timeouts,
     });
   const view = observation.clusters[cluster];
   const now = runtime.clock.now();

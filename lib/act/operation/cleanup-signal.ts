@@ -24,11 +24,11 @@ export async function withCleanupSignal<T>(
     return await withDeadline(clock, limitMs, undefined, async (signal) => {
       // Every request and check in flight listens to this signal.
       setMaxListeners(0, signal);
-      const silences = createTimeoutCache(clock, signal);
+      const timeouts = createTimeoutCache(clock, signal);
       try {
-        return await work({ ...context, signal, silences });
+        return await work({ ...context, signal, timeouts });
       } finally {
-        silences.close();
+        timeouts.close();
       }
     });
   } catch (error) {

@@ -19,7 +19,7 @@ export interface ActContext {
   readonly turns: SlotSignal;
   readonly signal: AbortSignal | undefined;
   /** Timeouts remembered between polls. By default, each poll waits for them again. */
-  readonly silences?: TimeoutCache | undefined;
+  readonly timeouts?: TimeoutCache | undefined;
   /** Receives each fresh observation of guests (read-watch.ts). */
   readonly onObserved?: ((observation: Observation, guests: readonly ProtectedGuest[]) => void) | undefined;
 }

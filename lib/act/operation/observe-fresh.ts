@@ -31,7 +31,7 @@ export async function observeGuestsFresh(
   guests: readonly ProtectedGuest[],
   { neighbours = false, backups = true, services = true, suspects = [], requestedBackup }: Options = {},
 ): Promise<Observation> {
-  const { runtime, apis, state, signal, silences } = context;
+  const { runtime, apis, state, signal, timeouts } = context;
   const inventory = {
     ...context.inventory,
     guests: {
@@ -60,7 +60,7 @@ export async function observeGuestsFresh(
     services,
     suspects,
     requestedBackup,
-    silences,
+    timeouts,
   });
   const views = Object.values(seen.clusters);
   // The cluster's offline report alone counts only after the node has been unreachable for some time, and an operation

@@ -55,8 +55,8 @@ export async function runStep(context: OperationContext, step: Step): Promise<vo
   try {
     const run = (): Promise<StepNote> => withHeartbeat(context, () => step.run(context, record));
     // Keep retrying unresponsive addresses until the copy's start has been requested.
-    const { silences } = context;
-    const reported = await (silences === undefined || op.data.startAsked ? run() : silences.during(run));
+    const { timeouts } = context;
+    const reported = await (timeouts === undefined || op.data.startAsked ? run() : timeouts.during(run));
     Object.assign(record, notedAs(reported));
   } catch (error) {
     rethrowIfResumable(error, context.signal);

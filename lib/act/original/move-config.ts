@@ -188,12 +188,12 @@ async function readConfigByShell(
   context: OperationContext,
   action: FailoverAction,
 ): Promise<{ readonly sha1: string }> {
-  const { op, guest, inventory, runtime, signal, silences } = context;
+  const { op, guest, inventory, runtime, signal, timeouts } = context;
   const { from } = action;
   const api = await quorateApi(context, from.cluster);
   const cluster = inventory.clusters[from.cluster];
   if (cluster === undefined) throw new BlockedError(`cluster ${from.cluster} is no longer in the inventory`);
-  const view = await clusterView({ api, cluster, runtime, signal, silences });
+  const view = await clusterView({ api, cluster, runtime, signal, timeouts });
   await addDetails(view, [from], { api, cluster, runtime, signal });
   let text: string;
   try {

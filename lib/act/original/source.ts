@@ -104,7 +104,7 @@ export async function stopSource(
       `${guestLabel(from)} on ${node} is ${after.status ?? 'in an unknown state'} after the stop`,
     );
   // Start the checks now, so that they run during the backup and the restore.
-  if (context.silences !== undefined) prestartChecks(context.guest, context.runtime, context.silences);
+  if (context.timeouts !== undefined) prestartChecks(context.guest, context.runtime, context.timeouts);
   return `${guestLabel(from)} on ${node} is stopped`;
 }
 

@@ -222,14 +222,14 @@ async function decideAll(
 
 /** The guests that are down on a node, from a fresh observation. */
 export async function findGuestsDownOn(context: ActContext, target: Target): Promise<ProtectedGuest[]> {
-  const { inventory, apis, runtime, signal, silences, state } = context;
+  const { inventory, apis, runtime, signal, timeouts, state } = context;
   const observation = await observe({
     inventory,
     state: state.read(),
     apis,
     runtime,
     signal,
-    silences,
+    timeouts,
     backups: false,
   });
   const seen = await applyObservation(context, observation, { count: false });

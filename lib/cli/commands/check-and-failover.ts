@@ -69,7 +69,7 @@ export async function runCheckAndFailover(
   features: RunFeatures,
 ): Promise<ExitCode> {
   try {
-    return await lookAndTell(args, given, features);
+    return await pollAndReport(args, given, features);
   } catch (error) {
     if (error instanceof InventoryError && !args.dryRun)
       printWarnings(given.io, await notifyInventoryWithdrawn(error, runDirsOf(args, given), given));
@@ -80,7 +80,7 @@ export async function runCheckAndFailover(
 /**
  * Performs one or more runs. They may fall back to the last valid inventory, but an invalid one still ends in an error.
  */
-async function lookAndTell(args: RunArgs, given: Invocation, features: RunFeatures): Promise<ExitCode> {
+async function pollAndReport(args: RunArgs, given: Invocation, features: RunFeatures): Promise<ExitCode> {
   const pace =
     args.for !== undefined && args.every === undefined
       ? scheduleFromIntervals(args.for, (await openEffectiveInventory(args, given)).inventory)
@@ -91,9 +91,10 @@ async function lookAndTell(args: RunArgs, given: Invocation, features: RunFeatur
   const heartbeat: { begun?: Heartbeat } = {};
   const last: { broken: InventoryError | null } = { broken: null };
   const folder = stateLocation(runDirsOf(args, given).state).local;
-  const glances = pace === null || !isPlain(args) ? null : new QuickPoller(pace, { runtime, signal, folder });
+  const quickPolls =
+    pace === null || !isPlain(args) ? null : new QuickPoller(pace, { runtime, signal, folder });
   const look = async (): Promise<IterationResult> => {
-    const still = await glances?.pollIfHealthy();
+    const still = await quickPolls?.pollIfHealthy();
     if (still != null) return still;
     const session = await openSession(args, invocation, {
       steps: true,
@@ -107,7 +108,7 @@ async function lookAndTell(args: RunArgs, given: Invocation, features: RunFeatur
         heartbeat.begun = createHeartbeat({ listener, folder: session.state.local, runtime, signal });
         if (pace !== null && !args.quiet) printWarnings(io, tooOften(session, pace));
       }
-      const run = oneRun(session, args, features, { pace, glances });
+      const run = oneRun(session, args, features, { pace, quickPolls });
       if (session.broken === null) return await run;
       log.push(session.broken.message);
       const over = await run.catch((error: unknown): IterationResult => {
@@ -169,7 +170,7 @@ async function oneRun(
   session: Session,
   args: RunArgs,
   features: RunFeatures,
-  { pace, glances }: { readonly pace: RepeatSchedule | null; readonly glances: QuickPoller | null },
+  { pace, quickPolls }: { readonly pace: RepeatSchedule | null; readonly quickPolls: QuickPoller | null },
 ): Promise<IterationResult> {
   const { invocation } = session;
   const begun = session.runtime.clock.now();
@@ -275,7 +276,7 @@ async function oneRun(
     last: handed.length > 0,
     soonMs: nextUsefulPollMs(session.inventory, result, now),
   };
-  glances?.recordFullRun(begun, run, session.inventory, result);
+  quickPolls?.recordFullRun(begun, run, session.inventory, result);
   return run;
 }
 

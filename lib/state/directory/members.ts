@@ -1,6 +1,6 @@
 /** Reads the cluster's members, as pmxcfs on this node sees them. */
 import * as z from 'zod';
-import { FailedError, StandbyError } from '../../util/errors.ts';
+import { FailedError, ReadOnlyStateError } from '../../util/errors.ts';
 import { CLUSTER_FS } from './pmxcfs.ts';
 import { readText } from '../durable.ts';
 
@@ -24,10 +24,10 @@ function readMembers(): z.infer<typeof Members> {
   }
 }
 
-/** Throws StandbyError when this node has no quorum, since then nothing can be journalled here. */
+/** Throws ReadOnlyStateError when this node has no quorum, since then nothing can be journalled here. */
 export function assertQuorum(): void {
   if (readMembers().cluster?.quorate === 0)
-    throw new StandbyError(
+    throw new ReadOnlyStateError(
       'this node has no quorum, so its cluster file system is read-only and ProxWarden takes no action here',
       { hint: 'ProxWarden continues on the nodes that have quorum; check the network of this node' },
     );

@@ -5,7 +5,7 @@ export interface Lock {
   /** The delay before the first retry, and the default timeout. */
   readonly pollMs: number;
   readonly timeoutMs: number;
-  /** Tries once. Throws StateError when the directory can't be written, StandbyError without quorum. */
+  /** Tries once. Throws StateError when the directory can't be written, ReadOnlyStateError without quorum. */
   tryAcquire(): HeldLock | BusyLock;
 }
 

@@ -56,7 +56,7 @@ export async function sendAlerts(
 
 /**
  * Reports an invalid or withdrawn inventory at once, because a failover in this run may take hours, and again whenever
- * the error changes. Throws StandbyError, and sends nothing, if this host may not write the state.
+ * the error changes. Throws ReadOnlyStateError, and sends nothing, if this host may not write the state.
  */
 export async function sendInventoryAlerts(
   { inventory, state, notifier, runtime }: Deps,

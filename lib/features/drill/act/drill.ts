@@ -4,7 +4,14 @@
  * that instead. The original is not touched, and a test copy never counts as one that may serve.
  */
 import { guestLabel, storedKind } from '../../../model/cluster/guest-kind.ts';
-import { BlockedError, FailedError, messageOf, ProxwardenError, PveError, rethrowIfResumable } from '../../../util/errors.ts';
+import {
+  BlockedError,
+  FailedError,
+  messageOf,
+  ProxwardenError,
+  PveError,
+  rethrowIfResumable,
+} from '../../../util/errors.ts';
 import { testCopyText, type DrillResult } from '../../../model/copies/drill.ts';
 import type { Operation, StepRecord } from '../../../model/operation.ts';
 import { formatAgo } from '../../../util/units.ts';

@@ -125,8 +125,8 @@ async function probeRunningIn(
 
 /** Performs a run of check-and-failover for this guest alone. */
 export async function pollRehearsalGuest(own: ActContext): Promise<Decision> {
-  const { inventory, apis, runtime, signal, silences, state, reporter } = own;
-  const observation = await observe({ inventory, state: state.read(), apis, runtime, signal, silences });
+  const { inventory, apis, runtime, signal, timeouts, state, reporter } = own;
+  const observation = await observe({ inventory, state: state.read(), apis, runtime, signal, timeouts });
   const updatedState = await applyObservation(own, observation, { count: true });
   await checkPairs(own, observation);
   const found = reconcileFindings(own, withoutSurvivorGuests(observation), new Map());

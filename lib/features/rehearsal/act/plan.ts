@@ -41,7 +41,7 @@ export interface RehearsalPlan {
 
 /** Throws BlockedError or FailedError with the obstacle. */
 export async function planRehearsal(context: ActContext, place: NodeRef): Promise<RehearsalPlan> {
-  const { inventory, state, apis, runtime, signal, silences } = context;
+  const { inventory, state, apis, runtime, signal, timeouts } = context;
   const { cluster, node } = place;
   const api = apis.get(cluster);
   if (api === undefined) throw new FailedError(`cluster ${cluster} is no longer in the inventory`);
@@ -53,7 +53,7 @@ export async function planRehearsal(context: ActContext, place: NodeRef): Promis
     apis,
     runtime,
     signal,
-    silences,
+    timeouts,
     focus: new Set(small.map(({ name }) => name)),
   });
   const now = runtime.clock.now();

@@ -4,7 +4,14 @@
  */
 import { guestLabel, storedKind } from '../../../model/cluster/guest-kind.ts';
 import { rootHookSetting } from '../../drill/decide/hazards.ts';
-import { BlockedError, FailedError, messageOf, PveError, rethrowIfResumable, withSubject } from '../../../util/errors.ts';
+import {
+  BlockedError,
+  FailedError,
+  messageOf,
+  PveError,
+  rethrowIfResumable,
+  withSubject,
+} from '../../../util/errors.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import { composeDescription, RETIRED_TAG, PROXWARDEN_TAG } from '../../../model/copies/lineage.ts';
 import { withLinksDown, withoutMacs } from '../../../model/cluster/nets.ts';

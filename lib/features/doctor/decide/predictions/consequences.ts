@@ -268,7 +268,7 @@ function simulateDecisions(
       });
       continue;
     }
-    const mended = findManualSteps(
+    const manual = findManualSteps(
       { inventory, neighbours, pendingCopies: taken },
       facts,
       guest,
@@ -276,8 +276,8 @@ function simulateDecisions(
       supposed,
       decision,
     );
-    if (mended.action !== null) taken.push(plannedCopyOf(mended.action));
-    found.set(guest.name, { ...common, ...mended });
+    if (manual.action !== null) taken.push(plannedCopyOf(manual.action));
+    found.set(guest.name, { ...common, ...manual });
   }
   return guests.flatMap(({ name }) => found.get(name) ?? []);
 }
