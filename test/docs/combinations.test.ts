@@ -14,9 +14,9 @@ const NAMES: Readonly<Record<Combination[keyof Combination], string>> = {
   lxc: 'container',
   qemu: 'VM',
   'new-vmid': '`new-vmid`',
-  'same-vmid': '[`same-vmid`](maintenance.md#keep-the-vmid)',
+  'same-vmid': '[`same-vmid`](failback-reference.md#keep-the-vmid)',
   backup: 'backup',
-  standby: '[standby](standbys.md)',
+  standby: '[standby](backups.md#standbys)',
 };
 
 test('the manual lists exactly the supported combinations', () => {

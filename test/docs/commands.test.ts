@@ -4,12 +4,12 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { commandLines } from './command-lines.ts';
 import { carryOut } from '../scenarios/harness/steps.ts';
-import { openStage } from './runbook.ts';
+import { openStage } from './transcripts.ts';
 
 /** The generated list of keys only mentions commands by name. */
 const PAGES = [
   'README.md',
-  ...readdirSync('docs').flatMap((file) =>
+  ...readdirSync('docs', { recursive: true, encoding: 'utf8' }).flatMap((file) =>
     file.endsWith('.md') && file !== 'inventory-keys.md' ? `docs/${file}` : [],
   ),
 ];
@@ -26,7 +26,7 @@ const TESTED_ELSEWHERE: Readonly<Record<string, string>> = {
 };
 
 /** Values for the placeholders. */
-const WORDS: Readonly<Record<string, string>> = { NAME: 'db', NODE: 'pve1', ID: 'OP' };
+const WORDS: Readonly<Record<string, string>> = { NAME: 'db', NODE: 'pve1', ID: 'OP', VMID: '103' };
 
 /** Command lines that must be refused in this lab, with the reason. */
 const REFUSED: Readonly<Record<string, RegExp>> = {
@@ -71,9 +71,11 @@ for (const page of PAGES.filter((candidate) => linesOf(candidate).length > 0))
         }
         if (Object.hasOwn(TESTED_ELSEWHERE, command)) continue;
         shown.length = 0;
-        await stage.command(
-          words.map((word) => (word === 'OP' ? (stage.machines.lastOperation(stage.who) ?? '') : word)),
-        );
+        const latest = new Map([
+          ['OP', stage.machines.lastOperation(stage.who) ?? ''],
+          ['VOLID', stage.backup(103, 1)],
+        ]);
+        await stage.command(words.map((word) => latest.get(word) ?? word));
         const output = shown.flatMap(({ lines }) => lines).join('\n');
         const refusal = REFUSED[words.join(' ')];
         if (refusal === undefined)

@@ -14,7 +14,7 @@ import { commandLines } from './command-lines.ts';
 /** The pages that the packages contain. */
 const MANUAL = [
   'README.md',
-  ...['.github', 'docs'].flatMap((directory) =>
+  ...['.github', 'docs', 'docs/dev'].flatMap((directory) =>
     readdirSync(directory)
       .filter((file) => file.endsWith('.md'))
       .map((file) => `${directory}/${file}`),
@@ -129,7 +129,7 @@ test('every page that the source names exists', () => {
       .filter((file) => file.endsWith('.ts'))
       .map((file) => readFileSync(join(directory, file), 'utf8')),
   );
-  const named = new Set(sources.flatMap((source) => source.match(/\bdocs\/[\w-]+\.md/g) ?? []));
+  const named = new Set(sources.flatMap((source) => source.match(/\bdocs\/[\w/-]+\.md/g) ?? []));
   assert.ok(named.has('docs/two-nodes.md'));
   assert.deepEqual(
     [...named].filter((page) => !existsSync(page)),

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import * as z from 'zod';
 import { carryOut } from '../scenarios/harness/steps.ts';
 import { openBrowser } from '../tell/report/browser.ts';
-import { openStage } from './runbook.ts';
+import { openStage } from './transcripts.ts';
 
 const FILE = 'docs/status-page.png';
 const STEPS = ['cron 600', 'kill pve2', 'cron 20', 'revive pve2', 'cron 100', 'run report --format html'];

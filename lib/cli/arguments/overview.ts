@@ -11,18 +11,21 @@ const GROUPS = {
   setup: 'Set up and try out',
 } satisfies Record<CommandGroup, string>;
 
-/** In the order in which a new user needs them. */
+/** What an owner runs, in the order of first use. `init` installs the service, which runs the polls. */
 const MAIN_COMMANDS = [
   'demo',
   'init',
   'doctor',
   'audit',
-  'install',
+  'drill',
   'status',
-  'fence',
   'failover',
+  'fence',
   'failback',
+  'cleanup',
+  'maintenance',
   'pause',
+  'unpause',
 ];
 
 const HELP_FOOTER = `Flags

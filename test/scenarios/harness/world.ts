@@ -4,7 +4,7 @@ import { macOf } from '../../../lib/lab/build.ts';
 import type { ContainerSpec, StorageSpec, TokenSpec, WorldSpec } from '../../../lib/lab/spec.ts';
 import { DRILL_POOL, privilegesOf } from '../../../lib/model/cluster/roles.ts';
 import { parseDuration } from '../../../lib/util/units.ts';
-import { tokenSecret } from '../../secrets.ts';
+import { password, tokenSecret } from '../../secrets.ts';
 
 /** No scenario may ever show this secret or leave it in a file. */
 export const SECRET = tokenSecret();
@@ -13,6 +13,7 @@ export const TOKEN = `${TOKEN_ID}=${SECRET}`;
 /** An operator's token with all privileges. */
 const ADMIN = { id: 'admin@pve!gui', secret: tokenSecret(1) };
 export const ADMIN_TOKEN = `${ADMIN.id}=${ADMIN.secret}`;
+const ROOT = { id: 'root@pam', password: password('root'), privileges: { '/': ['*'] } };
 
 const ALL_MEMORY_MIB = 8192;
 
@@ -150,6 +151,8 @@ const Cluster = z.strictObject({
   /** Guests with a replication job to the first other node. */
   replicated: z.array(z.number()).default([]),
   rights: RootRights,
+  /** Whether root can log in, with `password('root')`, as `init` does. */
+  rootLogin: z.boolean().default(false),
   /** Further privileges on `/vms`. */
   guestRights: z.array(z.string()).default([]),
   /** Whether test copies are allowed (`drill`): their pool exists, and the token has its role on it. */
@@ -262,6 +265,7 @@ export function worldOf(file: ClusterFile, net = 0): WorldSpec {
       { id: TOKEN_ID, secret: SECRET, privileges: privileges(file, storages) },
       { ...ADMIN, privileges: { '/': ['*'] } },
     ],
+    ...(file.rootLogin ? { users: [ROOT] } : {}),
     throughputMiB: file.throughputMiB,
     ...(file.startSeconds === undefined ? {} : { startSeconds: file.startSeconds }),
     ...(file.qdevice === false
