@@ -226,7 +226,7 @@ export async function visit(
     };
     const runtime: Runtime = {
       clock,
-      env: { PROXWARDEN_TOKEN: TOKEN },
+      env: { PROXWARDEN_TOKEN: TOKEN, NTFY_URL: 'http://10.0.0.101/alerts' },
       randomHex,
       dispatcher: (endpoint) => {
         const { hostname } = new URL(endpoint);

@@ -91,6 +91,13 @@ export const WORLDS: readonly Fault[] = [
     (p) => void (p.files['notify.yaml'] = 'notify: { to: [ntfy: http://10.0.0.101/alerts] }\n'),
   ],
   [
+    'buttons-on-node',
+    (p) => {
+      p.files['notify.yaml'] =
+        'notify: { to: [ntfy: { url: env:NTFY_URL, confirm: true }, webhook: http://10.0.0.9/alerts] }\n';
+    },
+  ],
+  [
     'canary-inside',
     (p) => {
       yaml(p, /canaries:.*/, 'canaries: [tcp:10.0.0.12:8006, tcp:10.0.0.12:22, tcp:10.0.0.1:53]');

@@ -211,6 +211,7 @@ export const FINDINGS = {
   'clock-off': ['fail', 'the clocks of the ProxWarden host and a node differ'],
   'dependency-on-node': ['warn', 'something that a failover needs fails together with the node'],
   'alerts-on-node': ['warn', 'every notification target is unreachable while the node is down'],
+  'buttons-on-node': ['warn', 'the buttons on the phone do not work while the node is down'],
   'fence-missing': ['fail', 'a node has no fence device, but the required proof needs one'],
   'fence-manual': ['note', 'a node can only be fenced manually'],
   'fence-not-armed': ['fail', 'the watchdog that should fence a node is not armed'],

@@ -9,6 +9,7 @@ import type { NotVerified } from '../not-verified.ts';
 import { backupStoragesIn } from '../../../../model/inventory/backup-storages.ts';
 import type { Target } from '../../../../model/inventory/inventory.ts';
 import type { Dependency } from './dependencies.ts';
+import { checkButtons } from './buttons.ts';
 
 export function checkDependencies({ inventory, facts, clusters }: DoctorContext): DoctorFinding[] {
   return clusters.flatMap(({ name: cluster }) =>
@@ -28,7 +29,7 @@ export function checkDependencies({ inventory, facts, clusters }: DoctorContext)
           )
           .map((loss) => finding('dependency-on-node', about, lossText(loss), lossAdvice(loss))),
         ...(alert === undefined
-          ? []
+          ? checkButtons(inventory.notify, about, alerts)
           : [
               finding(
                 'alerts-on-node',

@@ -86,7 +86,10 @@ export function auditOf({ observation, consequences, findings, only, now }: Audi
           ['copy', 'other'].includes(roleInView(view, g)),
       );
       const alerts = findings.find(
-        (f) => f.id === 'alerts-on-node' && f.cluster === view.cluster && f.name === name,
+        (f) =>
+          (f.id === 'alerts-on-node' || f.id === 'buttons-on-node') &&
+          f.cluster === view.cluster &&
+          f.name === name,
       );
       return [
         {
