@@ -8,6 +8,7 @@ import type { Copy } from '../model/decision.ts';
 import { backupStoragesIn, hasSeveralStorages } from '../model/inventory/backup-storages.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
 import type { HostRoute } from '../model/runtime.ts';
+import { isLocalhost } from '../util/address.ts';
 import { rethrowUnlessRequestFailed } from '../util/errors.ts';
 import { groupBy } from '../util/lists.ts';
 import { once } from '../util/once.ts';
@@ -18,8 +19,6 @@ import { isHostDown } from '../decide/backups/storages.ts';
 type Input = Pick<ObserveInput, 'inventory' | 'state' | 'apis' | 'runtime' | 'signal'>;
 
 const CONCURRENCY = 4;
-/** As a storage's server, these mean each node itself. Other loopback addresses are machines of the lab. */
-const OWN_HOST = new Set(['localhost', '127.0.0.1', '::1']);
 
 interface Machine {
   /** `cluster/node` of the node itself, or of the node on which the guest runs. */
@@ -59,7 +58,7 @@ export async function addStorageHosts(
         const host =
           nodeAt(knownNodes(input, clusters), server, route) ?? nodeAt(await neighbours(), server, route);
         for (const storage of view.storages.filter((s) => s.storage === id)) {
-          if (OWN_HOST.has(server)) storage.host = `${cluster}/${storage.node}`;
+          if (isLocalhost(server)) storage.host = `${cluster}/${storage.node}`;
           else if (host !== null) storage.host = host;
           if (isHostDown(storage, clusters)) storage.active = false;
         }
@@ -76,7 +75,7 @@ export async function isServedByNode(
 ): Promise<boolean> {
   const server = (await readServers(input, cluster)).get(storage);
   if (server === undefined) return false;
-  return OWN_HOST.has(server) || nodeAt(knownNodes(input, {}), server, undefined) === `${cluster}/${node}`;
+  return isLocalhost(server) || nodeAt(knownNodes(input, {}), server, undefined) === `${cluster}/${node}`;
 }
 
 /** The servers of a cluster's network storages, by storage ID; empty if they can't be read. */
@@ -136,7 +135,7 @@ async function readGuestsOn(
 
 /** The node that is, or runs, the machine at `server`; null: none or several do. */
 function nodeAt(machines: readonly Machine[], server: string, route: HostRoute | undefined): string | null {
-  const wanted = [server, route?.address].filter((address) => address != null && !OWN_HOST.has(address));
+  const wanted = [server, route?.address].filter((address) => address != null && !isLocalhost(address));
   const found = new Set(
     machines
       .filter(

@@ -44,6 +44,11 @@ export function isLoopback(host: string): boolean {
   return address === 'localhost' || address.endsWith('.localhost');
 }
 
+/** Whether a server's address means the machine that uses it. The other loopback addresses are machines of the lab. */
+export function isLocalhost(host: string): boolean {
+  return ['localhost', '127.0.0.1', '::1'].includes(host);
+}
+
 /** Whether two addresses are in the same /24 (IPv6: /64), the usual size of a LAN. Loopback addresses are in none. */
 export function isSameSubnet(a: string, b: string): boolean {
   return !isLoopback(a) && isInNetwork(b, `${a}/${isIP(a) === 4 ? 24 : 64}`);

@@ -2,7 +2,7 @@
 import { haSid, type GuestRef } from '../../../../model/cluster/guest-kind.ts';
 import type { Inventory, Target } from '../../../../model/inventory/inventory.ts';
 import type { HostRoute } from '../../../../model/runtime.ts';
-import { isInNetwork, isLoopback, isPublic } from '../../../../util/address.ts';
+import { isInNetwork, isLocalhost, isLoopback, isPublic } from '../../../../util/address.ts';
 import { dependenciesOf, type Dependency } from './dependencies.ts';
 import type { DoctorFacts } from '../facts.ts';
 import { addressesOfNode } from './addresses.ts';
@@ -92,8 +92,8 @@ export function lossesWhile(
       (machine) =>
         machine.guest === null &&
         machine.cluster === cluster &&
-        // At a loopback address, each node reaches only its own server.
-        (isLoopback(host) || (routes[host]?.address == null && host.split('.')[0] === machine.node)),
+        // At localhost, each node reaches only its own server.
+        (isLocalhost(host) || (routes[host]?.address == null && host.split('.')[0] === machine.node)),
     );
     if (named !== undefined) return { role: 'provider', machine: named };
     const [address = ''] = at(host).addresses;
