@@ -152,7 +152,7 @@ test('refuses invalid flags and arguments', async (t) => {
     ['failover', /missing argument; usage: proxwarden failover NAME/],
     ['restore dns --vmid some', /--vmid must be an integer from 100 to 999999999/],
     ['restore dns --vmid 99', /--vmid must be an integer from 100 to 999999999/],
-    ['check --verbose', /unknown argument or flag: --verbose \(see `proxwarden check --help`\)/],
+    ['check --loud', /unknown argument or flag: --loud \(see `proxwarden check --help`\)/],
     ['ack dns web', /unknown argument or flag: web/],
     ['fence cut pve1', /invalid action "cut"; choose from status, test, confirm, off, on/],
     ['check --log-level loud', /invalid log-level "loud"; choose from error, warn, info, debug/],

@@ -72,8 +72,8 @@ describe('an interrupted process', { concurrency: 3 }, () => {
     assert.equal(second.code, 75, second.stderr);
     const resumed = await stage.run('failover', 'web', '--resume', id);
     const all = `${told}--- resumed:\n${resumed.stdout}${resumed.stderr}`;
-    assert.match(resumed.stderr, new RegExp(`web: ${id} resumed after `), all);
-    assert.match(resumed.stderr, new RegExp(`web: ${id} done: web is running on `), all);
+    assert.match(resumed.stderr, /web: resumed after /, all);
+    assert.match(resumed.stderr, /web: failover done: web is running on /, all);
     assert.deepEqual(stage.running(), ['db', 'dns', 'web', 'wiki'], all);
     assert.deepEqual(stage.lab.violations, [], all);
     const done = stage.lab.events.slice(seen).filter((e) => / (restored|started) /.test(e.text));

@@ -34,10 +34,7 @@ describe(
           ...more.map((answer): [RegExp, string] => [again, answer]),
         );
         assert.equal(code, 2, screen);
-        assert.match(
-          screen,
-          /proxwarden: nothing was done\n {2}→ add --dry-run to see the plan and its preconditions\n$/,
-        );
+        assert.match(screen, /proxwarden: nothing was done\n {2}→ add --dry-run to see the plan\n$/);
       }
       const { code, screen } = await typed('failover db --planned', [QUESTION, '\u0003']);
       assert.equal(code, 1, screen);

@@ -173,7 +173,10 @@ describe("an operator's commands in sequence", () => {
     assert.match(again.stdout, new RegExp(` --plan ${id}\``), 'a second dispatch finds the same plan');
     const done = await stage.run('failover', 'dns', '--plan', id);
     assert.equal(done.code, 0, told(done));
-    assert.match(done.stdout, /^dns is running on pve2 as CT 1000101\n$/);
+    assert.match(
+      done.stdout,
+      /^dns is running on pve2 as CT 1000101; its permissions, pool and job entries stay with CT 101 until the failback\n$/,
+    );
     const stale = await stage.run('failover', 'dns', '--plan', id);
     assert.equal(stale.code, 4, told(stale));
     assert.match(
