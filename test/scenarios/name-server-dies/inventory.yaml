@@ -8,7 +8,7 @@ containers:
     vmid: 101
     priority: 1
     nodes: [pve2, pve3]
-    checks: [? { name: example.org }]
+    checks: [{ dns: { server: '10.0.0.53:53', name: example.org } }]
 
   db: $db
 
