@@ -66,8 +66,9 @@ export class ReadWatch<Context extends ActContext> {
     const why = this.responseFrom(request) ?? whyRequestIsVoid(request, state.read());
     if (why === null) return;
     await deleteConfirmation(this.context, request);
+    const unpause = state.read().paused === null ? '' : '`proxwarden unpause` and ';
     throw new RequestEndedError(`the request is void because ${why}`, {
-      hint: `run \`proxwarden status\`; if ${request.node} is down, run \`${failoverNodeCommand(this.context.inventory, request)}\``,
+      hint: `run \`proxwarden status\`; if ${request.node} is down, run ${unpause}\`${failoverNodeCommand(this.context.inventory, request)}\``,
     });
   }
 }
