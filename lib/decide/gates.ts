@@ -1,4 +1,5 @@
 /** The gates that every automatic action must pass before the detailed checks. Pure. */
+import { problemAdvice } from './copies/problem-advice.ts';
 import { awaitingConfirmation } from './nodes/failover-advice.ts';
 import { guestLabel, isHaSidOf } from '../model/cluster/guest-kind.ts';
 import { apiResponds } from '../model/cluster/node-online.ts';
@@ -135,18 +136,12 @@ function quorumAdvice(view: ClusterView | undefined): string {
 /** Gates that also apply to manual requests. */
 export function safetyGates(input: GuestCase): Gate[] {
   const { copies } = input;
+  const problem = problemAdvice(copies);
   const gates = [
     quorumGate(input),
     copies.problems.length === 0
       ? pass('lineage', 'the inventory and the notes of the copies agree')
-      : fail(
-          'lineage',
-          copies.unsettled?.text ?? copies.problems.join('; '),
-          copies.unsettled?.next ??
-            (copies.unread.length === copies.problems.length
-              ? 'bring that node back online, or add `shell:` to the inventory so that the config can be read on another node'
-              : 'correct the inventory, or the notes of that copy'),
-        ),
+      : fail('lineage', problem.text, problem.fix),
   ];
   const left = abandonedCopies(input);
   const pending = copies.pending.find((copy) => !left.includes(copy));

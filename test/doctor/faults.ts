@@ -216,7 +216,7 @@ export const FAULTS: readonly Fault[] = [
         backups: (p.world.backups ?? []).map((b) => (b.vmid === 103 ? { ...b, ageSeconds: 30 * 3600 } : b)),
       }),
   ],
-  ['backup-unusable', (p) => entry(p, 'ct5', 'macs: ["02:00:00:00:00:01"]')],
+  ['backup-unusable', (p) => entry(p, 'ct5', 'macs: ["02:00:00:00:00:01"]'), 'drift'],
   [
     'backup-damaged',
     (p) => {

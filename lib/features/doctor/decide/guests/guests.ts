@@ -15,6 +15,7 @@ import { probeHost } from '../../../../model/inventory/probe.ts';
 import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../../../model/inventory/status-only-check.ts';
 import { listed } from '../../../../util/text.ts';
 import { isHaStartRequested } from '../../../../decide/copies/ha-guard.ts';
+import { problemAdvice } from '../../../../decide/copies/problem-advice.ts';
 import { offlineNodes } from '../predictions/simulate.ts';
 
 export function checkGuests(context: DoctorContext): DoctorFinding[] {
@@ -90,16 +91,10 @@ function checkCondition(
   about: Subject,
 ): DoctorFinding[] {
   const found: DoctorFinding[] = [];
-  if (copies.problems.length > 0)
-    found.push(
-      finding(
-        'drift',
-        about,
-        copies.problems.join('; '),
-        'correct the inventory or the notes of that copy, then run:',
-        [`proxwarden ack ${guest.name}`],
-      ),
-    );
+  if (copies.problems.length > 0) {
+    const { text, fix } = problemAdvice(copies);
+    found.push(finding('drift', about, text, fix));
+  }
   const record = facts.state.containers[guest.name];
   if (record?.error != null)
     found.push(

@@ -4,6 +4,8 @@
  */
 import { passedChecks } from '../../../../decide/health/unproven-checks.ts';
 import { checkedAddresses } from '../../../../decide/canaries.ts';
+import { rememberGuest } from '../../../../decide/copies/recorded-copies.ts';
+import { mismatchProblem } from '../../../../decide/copies/unsettled.ts';
 import { detailOfCopy } from '../../../../model/cluster/guest-lookup.ts';
 import type { ProtectedGuest, Inventory } from '../../../../model/inventory/inventory.ts';
 import type { ProbeSpec } from '../../../../model/inventory/probe.ts';
@@ -202,7 +204,10 @@ function withFailuresCounted(
       record.failures = Math.max(record.failures, guest.failureThreshold);
       record.streak = { kind: 'failing', since: 0 };
     }
-    if (current === null) continue;
+    // A poll records a guest that does not match, and takes no identity from it.
+    const subject = { guest, observation: facts.observation, record: facts.state.containers[guest.name] };
+    record.known = rememberGuest(subject, copies);
+    if (current === null || mismatchProblem(subject, current) !== null) continue;
     record.current ??= current;
     const detail = detailOfCopy(facts.observation, current);
     if (detail !== undefined && !detail.onboot) {

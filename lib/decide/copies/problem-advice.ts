@@ -1,0 +1,14 @@
+/** Describes why a guest's copies can't be trusted, in the same words for a blocked failover and for `doctor`. Pure. */
+import type { Copies } from './find-copies.ts';
+
+/** The problems of `copies`, and the operator's next step. */
+export function problemAdvice({ problems, unread, unsettled }: Copies): { text: string; fix: string } {
+  if (unsettled !== undefined) return { text: unsettled.text, fix: unsettled.next };
+  return {
+    text: problems.join('; '),
+    fix:
+      unread.length === problems.length
+        ? 'bring that node back online, or add `shell:` to the inventory so that the config can be read on another node'
+        : 'correct the inventory, or the notes of that copy',
+  };
+}

@@ -1,0 +1,12 @@
+- expect audit web stays-down
+- run doctor web
+- expect said /→ if that guest is web, run .proxwarden adopt web 101/
+- expect not said /proxwarden ack/
+- cron
+- expect audit web stays-down
+- kill pve1
+- cron 4
+- expect no calls
+- run adopt web 101
+- cron 4
+- expect running web on pve2
