@@ -1,6 +1,7 @@
 /** Describes the nodes for `status` and `report`, from the state and the last observation. Pure. */
 import { maintenanceGate, nodeInMaintenance } from '../../decide/suspensions.ts';
 import { showsSignOfLife } from '../../decide/nodes/unreachable-since.ts';
+import { recheckTime } from '../../decide/nodes/recheck-after-return.ts';
 import { powerOnAdvice, poweredOffTime } from '../../decide/nodes/switched-off.ts';
 import { fenceContradiction, findOffReading } from '../../model/inventory/fence.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
@@ -88,7 +89,8 @@ function outcomeOf(name: string, { state, observation, fates, now }: NodesInput)
   const { error = null, current = null, lastFailoverAt } = state.containers[name] ?? {};
   // A prediction is about the node that the guest was on.
   const hasMoved = (lastFailoverAt ?? 0) > (state.ahead?.at ?? 0);
-  const fate = hasMoved ? null : (state.ahead?.ifNodeDies?.[name] ?? null);
+  const isOutdated = hasMoved || recheckTime(state, now) !== null;
+  const fate = isOutdated ? null : (state.ahead?.ifNodeDies?.[name] ?? null);
   const seen = observation ?? { clusters: {} };
   const held =
     state.paused !== null ||

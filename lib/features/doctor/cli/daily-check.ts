@@ -1,6 +1,7 @@
 /** Runs the `doctor` checks once a day during check-and-failover, to report lost protection before it is needed. */
 import type { RunResult } from '../../../act/check-and-failover.ts';
 import { releaseBackups } from '../../../act/backup/release.ts';
+import { recheckTime } from '../../../decide/nodes/recheck-after-return.ts';
 import { earlyWarnings } from '../decide/early-warnings.ts';
 import { withoutSuspensions } from '../decide/predictions/consequences.ts';
 import { buildDoctorContext } from '../decide/context.ts';
@@ -25,7 +26,10 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
   // `status` and the reminders must not report a problem for a day after it was fixed.
   const hasFindings =
     (ahead?.found.length ?? 0) > 0 || Object.values(ahead?.ifNodeDies ?? {}).includes('blocked');
-  const isDue = ahead !== null && Math.abs(now - ahead.at) >= (hasFindings ? RETRY_MS : DAY_MS);
+  const recheckAt = recheckTime(result.state, now);
+  const isDue =
+    ahead !== null &&
+    (Math.abs(now - ahead.at) >= (hasFindings ? RETRY_MS : DAY_MS) || now >= (recheckAt ?? Infinity));
   // A broken inventory has already been reported, and it is no reason to release a backup.
   if (!isDue || inventory.standIn !== undefined || !isQuietRun(result)) return result.state;
   try {
@@ -68,9 +72,12 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
       container: null,
       text: `the daily check could not verify that a failover would work: ${messageOf(error)}`,
     });
-    return state.update(
-      (s) => void (s.ahead = { ...ahead, at: hasFindings ? now : now - DAY_MS + RETRY_MS }),
-    );
+    // With the new time, predictions from before a node's return would count as current.
+    const retry =
+      recheckAt === null
+        ? { ...ahead, at: hasFindings ? now : now - DAY_MS + RETRY_MS }
+        : { found: ahead.found, at: ahead.found.length > 0 ? now : now - DAY_MS + RETRY_MS };
+    return state.update((s) => void (s.ahead = retry));
   }
 }
 

@@ -1,0 +1,22 @@
+/** Determines whether a node's return has outdated the last daily check. Pure. */
+import type { State } from '../../model/state/state.ts';
+
+/** The time that a node gets to start its API, mount its storages and start its guests. */
+const SETTLE_MS = 120_000;
+
+/**
+ * When (epoch ms) the daily check is repeated because a node has returned since; null: its result still applies. A
+ * return can only remove obstacles, so a check that has found none is not repeated.
+ */
+export function recheckTime(
+  { ahead, returned }: Pick<State, 'ahead' | 'returned'>,
+  now: number,
+): number | null {
+  if (ahead === null) return null;
+  const outcomes = Object.values(ahead.ifNodeDies ?? {});
+  if (ahead.found.length === 0 && !outcomes.includes('blocked') && !outcomes.includes('by-hand')) return null;
+  // A return in the future was recorded before the clock was set back.
+  const times = Object.values(returned ?? {}).flatMap(({ at }) => (at <= now ? [at + SETTLE_MS] : []));
+  const settledAt = Math.max(0, ...times);
+  return settledAt > ahead.at ? settledAt : null;
+}

@@ -1,0 +1,16 @@
+- cron
+- wait 25h
+- run backup
+- kill pve3
+- wait 1m
+- cron
+- run status
+- expect said /web cannot fail over/
+- revive pve3
+- wait 40s
+- cron
+- run status
+- expect not said /cannot fail over/
+- cron 2
+- run status
+- expect said /web fails over automatically/
