@@ -35,12 +35,17 @@ interface Taking {
 }
 
 /** A failover of dns that has to start the standby on pve3. Until the standby has taken over, its node describes it as one. */
-async function taking(t: TestContext, seen: Partial<ObservedStandby> = {}): Promise<Taking> {
+async function taking(
+  t: TestContext,
+  seen: Partial<ObservedStandby> = {},
+  killsTar = false,
+): Promise<Taking> {
   const bench = new ActBench(t, { macs: [MAC] }, undefined, {
     ...MAY_ALL,
     containers: SPEC.containers.map((guest) => ({ ...guest, onboot: false })),
   });
   const { api } = bench;
+  if (killsTar) bench.pve.storages.killTar(node);
   await bench.run(bench.pve.restore(node, vmid, { tags: `home;${STANDBY_TAG}`, description: 'A standby.' }));
   const context = bench.operation({ volid: BACKUP });
   const { action: decided } = dueWorld().decides();
@@ -107,6 +112,15 @@ for (const [what, seen, why] of UNUSABLE)
     await assert.rejects(take(), (error) => error instanceof StandbyUnusableError && why.test(error.message));
     assert.deepEqual(written, []);
   });
+
+test('a standby whose restore ended with OK although its tar was killed is left unchanged', async (t) => {
+  const { written, take } = await taking(t, {}, true);
+  await assert.rejects(
+    take(),
+    (error) => error instanceof StandbyUnusableError && /its restore was incomplete/.test(error.message),
+  );
+  assert.deepEqual(written, []);
+});
 
 test('a deleted standby is unusable', async (t) => {
   const { bench, take } = await taking(t);

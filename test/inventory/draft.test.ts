@@ -254,6 +254,23 @@ test('writes the expected file for a small cluster', () => {
   assert.doesNotMatch(text, / \n|\n\n\n|[^\n]$/);
 });
 
+test('the priority follows the boot order, and guests without one come last', () => {
+  const guests = [0, 2, 99, 100, undefined].map((bootOrder, index) => ({
+    ...GUEST,
+    vmid: 101 + index,
+    hostname: `ct${index}`,
+    bootOrder,
+  }));
+  const text = textOf({ ...SURVEYED, guests, vmids: guests.map(({ vmid }) => vmid) });
+  assert.deepEqual(
+    text
+      .split(/^ {4}vmid: /m)
+      .slice(1)
+      .map((entry) => /^ {4}priority: (\d+)/m.exec(entry)?.[1]),
+    ['1', '2', '99', undefined, undefined],
+  );
+});
+
 test('nodes are sorted, in whatever order the cluster lists them', () => {
   const nodes = ['pve10', 'pve2', 'pve1'].map((name) => ({ name, ip: null, online: true }));
   assert.deepEqual(draftOf({ ...SURVEYED, nodes }).nodes, ['pve1', 'pve2', 'pve10']);

@@ -1,0 +1,19 @@
+- cron
+- wait 20s
+- kill pve1
+- cron 3
+- revive pve1
+- wait 40s
+- cron 2
+- 'in 5m: verify BACKUP(101,1) failed'
+- run failback web --original-vmid
+- expect exit 4
+- expect said /has failed its verification on the backup server/
+- run failback web --original-vmid
+- expect exit 4
+- expect said /did not verify it within 15 min.*--accept-loss unverified/
+- expect 0 calls of /status.shutdown/
+- run failback web --original-vmid --accept-loss unverified
+- expect exit 0
+- expect vmid 101 on pve1
+- expect running web on pve1

@@ -1,0 +1,13 @@
+- cron
+- wait 20s
+- kill pve1
+- cron 3
+- revive pve1
+- wait 40s
+- cron 2
+- 'in 5m: verify BACKUP(101,1) ok'
+- run failback web --original-vmid
+- expect exit 0
+- expect said /the backup server has verified the archive/
+- expect vmid 101 on pve1
+- expect running web on pve1
