@@ -300,8 +300,8 @@ test('neither follows nor deletes an unstarted copy on another node', async (t) 
 
 test('stops a migrated older copy on its new node', async (t) => {
   const bench = await migrated(t);
-  await addCopy(bench, { epoch: 2, vmid: 2_000_101, node: 'pve2', supersedes: 'pve2/1000101@1' }, false);
+  await addCopy(bench, { epoch: 2, vmid: 2_000_101, node: 'pve2', supersedes: 'pve2/1000101@1' });
   assert.deepEqual(await settle(bench), []);
-  assert.ok(!bench.pve.copies().includes('pve3/1000101'));
+  assert.deepEqual(bench.pve.copies(), ['pve2/2000101']);
   assert.deepEqual(await look(bench), []);
 });

@@ -39,6 +39,7 @@ const SCENARIOS = [
   'inventory-broken',
   'maintenance-of-a-node',
   'needs',
+  'network-card-replaced',
   'on-battery',
   'orphan-told',
   'other-cluster-and-back',

@@ -66,10 +66,10 @@ test('a flapping node counts as down once it has had time to boot and start its 
   assert.equal(downAfter(...flapping), (1 + 15 + 2) * 60);
 });
 
-test('a guest has recovered after passing its checks for a minute', () => {
+test('an outage ends when the guest has passed its checks for 30 seconds', () => {
   const down = [['failing', 30]] as const;
-  assert.equal(looks([...down, ['healthy', 5]]).record.down, true);
-  assert.equal(looks([...down, ['healthy', 7]]).record.down, false);
+  assert.equal(looks([...down, ['healthy', 3]]).record.down, true);
+  assert.equal(looks([...down, ['healthy', 4]]).record.down, false);
 });
 
 test('a new copy starts with a fresh grace period', () => {

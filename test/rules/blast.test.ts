@@ -22,6 +22,8 @@ async function threeRuns(
   const w = world().answers('dns', 'refused');
   change(w);
   Object.assign(bench.context, { inventory: w.inventory });
+  // The guests have been healthy before. A check that has never passed is no evidence about the host's network.
+  await bench.run(bench.context.state.update((s) => void Object.assign(s.containers, w.state.containers)));
   for (let run = 0; run < 3; run += 1) {
     await bench.clock.advance(MINUTE);
     Object.assign(w.state, await bench.run(applyObservation(bench.context, w.observation, { count: true })));

@@ -126,6 +126,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/act/original/busy-vm.ts': poll('the guest’s rebootGrace', SCENARIOS),
   'lib/act/original/returned.ts': poll('a start in progress, about a minute', 'act/reconcile.test.ts'),
   'lib/act/copy/dependencies.ts': poll('half an hour', SCENARIOS),
+  'lib/act/copy/boot-order.ts': poll('ten minutes', SCENARIOS),
   'lib/act/copy/start-order.ts': poll('ten minutes', SCENARIOS),
   'lib/act/operation/slot-signal.ts': poll(
     'as long as operations of this run continue; an hour for a slot',
@@ -226,7 +227,12 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/observe/timeout-cache.ts': {
     limit: 'each request has a deadline; a target that just timed out gets 0.2 s',
     stop: 'the poll ends, and all its requests with it',
-    tests: ['observe/timeouts.test.ts'],
+    tests: ['observe/silences.test.ts'],
+  },
+  'lib/observe/witness.ts': {
+    limit: 'eight seconds for the result of another process’s query',
+    stop: 'the sleep rejects',
+    tests: ['observe/witness.test.ts'],
   },
   'lib/pve/task.ts': poll('four hours for a task, a minute without its status', 'pve/task.test.ts'),
   'lib/pve/http/tickets.ts': deadline('the call’s deadline', PEERS),
