@@ -12,7 +12,7 @@
 - expect running dns on pve2 pve1
 - '3 times /POST .*status.stop/ waits 5s'
 - cron
-- expect said /(?:stop it immediately[^\n]*\n[^\n]*){2}stop it immediately/
+- expect said /(?:stopped by proxwarden[^\n]*\n[^\n]*){2}stopped by proxwarden/
 - expect running web on pve2
 - expect running db on pve2
 - expect running dns on pve2
