@@ -70,7 +70,7 @@ export const interruptedFailback = new Sequence(
 
     await step('the source runs again after the target fails with the original on it', async () => {
       await slowDownRestores(t);
-      const failback = proxwarden.start('failback web');
+      const failback = proxwarden.start('failback web --keep-original');
       await untilRestoring(t, home);
       await cluster.crash(home);
       await failback.ended;
