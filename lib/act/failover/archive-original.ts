@@ -90,7 +90,8 @@ export async function archiveOriginal(
     await runStep(context, {
       name: 'release archive',
       run: (c) => releaseKeptArchive(c, original.node, volid),
-    });
+      // The original's node may have failed. The step reports its error, and `status` keeps listing the archive.
+    }).catch((error: unknown) => rethrowUnlessStepFailed(error, context.signal));
   throw new BlockedError(
     `${isKept}, because its archive ${volid} is not verified (${test?.note ?? ''}); ${otherwise}, or \`proxwarden failback ${op.container} --accept-loss ${[...plan.acceptedLosses, UNVERIFIED].join(',')}\` to overwrite the original anyway`,
   );

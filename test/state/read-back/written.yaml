@@ -145,3 +145,4 @@
 'reconcile: take over': restored-under-another-vmid
 'warning of preflight': storages-job-keeps-lock
 'failover: wait for boot order': boot-order-in-failover
+'warning of delete test copy': failback-archive-node-dies

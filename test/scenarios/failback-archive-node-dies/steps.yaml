@@ -1,0 +1,14 @@
+- cron
+- wait 20s
+- kill pve1
+- cron 3
+- revive pve1
+- wait 40s
+- cron 2
+- 'after /POST .nodes.pve1.lxc vmid=999/: kill pve1'
+- run failback web --original-vmid
+- expect exit 4
+- expect said /is kept and nothing was stopped/
+- expect running web on pve2
+- run status
+- expect said /data is kept in nas:/
