@@ -139,7 +139,10 @@ async function typed({ scenario, text }: Advice): Promise<string> {
       if (isPrediction && /^proxwarden (?:fence|failover --node) /.test(line)) continue;
       // `failover` asks whether a node is powered off where that proof is missing.
       if (line.startsWith('proxwarden failover ')) stage.answers.push('yes', 'yes');
-      await stage.command(line.split(' ').slice(1));
+      const [, command = '', ...words] = line.split(' ');
+      // `cleanup` asks for the guest's name before it deletes.
+      if (command === 'cleanup') stage.answers.push(words[0] ?? '');
+      await stage.command([command, ...words]);
       stage.answers.length = 0;
       const isRefused = stage.exit === null || REFUSED.includes(stage.exit);
       const isReport = REPORTING.test(line) || (stage.exit === 4 && BLOCKED_DRY_RUN.test(line));
