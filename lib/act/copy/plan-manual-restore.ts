@@ -87,6 +87,7 @@ export async function planRestore(
   if (vmid === null) throw new FailedError(`${name} has no free vmid in cluster ${to.cluster}`);
   if (options.vmid !== undefined && vmid !== options.vmid)
     throw new InputError(`the next copy of ${name} is ${guestLabel({ ...current, vmid })}; omit --vmid`);
+  const sourceAlive = apiResponds(observation.clusters[current.cluster], current.node);
   const plan = {
     guest: place.guest,
     backup: chosen,
@@ -94,8 +95,9 @@ export async function planRestore(
     vmid,
     startAfter: start ? current : null,
     epoch: start ? epoch : 0,
-    sourceAlive: apiResponds(observation.clusters[current.cluster], current.node),
-    onboot: start ? newestOnboot(guest, current, observation, state.containers[name]) : null,
+    sourceAlive,
+    // An operator had to set onboot=0 on a reachable original for this command, so that value says nothing.
+    onboot: start && !sourceAlive ? newestOnboot(guest, current, observation, state.containers[name]) : null,
     losses,
   };
   if (start) await assertCouldStart(context, plan, current, options);
