@@ -30,6 +30,6 @@
 - cron
 - expect plug pve1 on
 - no faults
-- cron 2
+- cron 4
 - expect plug pve1 off
 - expect running web on pve2

@@ -16,7 +16,8 @@
 - expect 0 calls of /status.start/
 - start 101 by hand
 - cron
-- expect nothing runs of web
+- expect running web on pve1
+- stop 101 by hand
 - start 1000101 by hand
 - cron
 - expect running web on pve3
