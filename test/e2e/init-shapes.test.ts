@@ -12,13 +12,14 @@ import { freeBase } from '../lab/sockets.ts';
 import { inProcess } from './in-process.ts';
 import { told, type Ran } from './stage.ts';
 
-/** `warnings`: the expected findings of `doctor`, which concern the hardware rather than the inventory. */
+/** `warnings`: the expected findings of `doctor`, besides the missing notification target. */
 const SHAPES: readonly (Partial<Topology> & { pve?: 8; warnings?: string[] })[] = [
   { pve: 8 },
   { pbs: true },
   { nodes: 2, warnings: ['quorum-fragile'] },
   { nodes: 2, qdevice: true },
-  { nodes: 2, standalone: true },
+  // Each node's job writes to its own storage, and init lists only that one in backup.storage.
+  { nodes: 2, standalone: true, warnings: ['backup-job-of-copy'] },
 ];
 
 describe('init against the lab', { skip: process.platform !== 'linux' && 'only Linux has 127/8' }, () => {
@@ -55,7 +56,7 @@ describe('init against the lab', { skip: process.platform !== 'linux' && 'only L
       assert.equal((await ok('check')).match(/ healthy /g)?.length, guests);
       const { stdout, code } = await run('doctor');
       const found = [...stdout.matchAll(/^(?:WARN|FAIL) +([\w-]+):/gm)].map(([, id]) => id);
-      assert.deepEqual(found, [...warnings, 'notify-none'], stdout);
+      assert.deepEqual(found.toSorted(), [...warnings, 'notify-none'].toSorted(), stdout);
       // The missing alert target alone does not change the exit code.
       assert.equal(code, warnings.length === 0 ? 0 : 3);
       if (!shape.standalone) return;
