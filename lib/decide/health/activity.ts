@@ -29,7 +29,8 @@ export function updateActivity(
   if (current === null || view === undefined) return before;
   const listed = guestsAt(view, current.vmid).find(({ node }) => node === current.node);
   if (listed?.status !== 'running') return before;
-  const { cpuCores = 0, ioBytes: bytes = 0 } = listed;
+  const { cpuCores = 0, ioBytes: bytes } = listed;
+  if (bytes === undefined) return before;
   const rate = before === undefined || now <= before.at ? 0 : (bytes - before.bytes) / (now - before.at);
   const isBusy = cpuCores >= BUSY_CORES || rate * 1000 >= BUSY_BYTES_PER_SECOND;
   const busy = isBusy ? { since: before?.busy?.since ?? now, at: now } : before?.busy;

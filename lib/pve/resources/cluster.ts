@@ -109,9 +109,15 @@ export function resourcesFrom(reply: z.infer<typeof ResourcesReply>): {
 type GuestResource = Extract<z.infer<typeof ResourcesReply>[number], { readonly vmid: number }>;
 
 function loadOf(entry: GuestResource): Pick<GuestView, 'cpuCores' | 'ioBytes'> {
-  const { status, cpu = 0, maxcpu = 1, diskread = 0, diskwrite = 0, netin = 0, netout = 0 } = entry;
+  const { status, cpu, maxcpu, diskread, diskwrite, netin, netout } = entry;
   if (status !== 'running') return {};
-  return { cpuCores: cpu * maxcpu, ioBytes: diskread + diskwrite + netin + netout };
+  // A missing counter is not zero: its return would look like a burst of activity.
+  const hasIo =
+    diskread !== undefined && diskwrite !== undefined && netin !== undefined && netout !== undefined;
+  return {
+    ...(cpu === undefined || maxcpu === undefined ? {} : { cpuCores: cpu * maxcpu }),
+    ...(hasIo ? { ioBytes: diskread + diskwrite + netin + netout } : {}),
+  };
 }
 
 /**
