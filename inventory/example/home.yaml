@@ -33,7 +33,7 @@ nodes:
           off: { url: 'http://127.0.0.1:18071/plug/pve1/relay?turn=off' }
           on: { url: 'http://127.0.0.1:18071/plug/pve1/relay?turn=on' }
           status: { url: 'http://127.0.0.1:18071/plug/pve1/relay', field: ison, off: false }
-      - manual # or confirm that the node is off with `proxwarden fence confirm pve1`
+      - manual # or confirm that the node is off in `proxwarden failover --node pve1`
   pve2:
     fence:
       - http:

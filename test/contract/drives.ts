@@ -31,6 +31,7 @@ export const DRIVES: {
     (api) => api.survey.config('pve1', { vmid: 101 }),
     (api) => api.survey.addresses('pve1', { vmid: 101, macs: [] }),
     (api) => api.survey.addresses('pve1', { vmid: 201, type: 'qemu', macs: [] }),
+    (api) => api.survey.nodeNetwork('pve1'),
     (api) => api.survey.vnets(),
     (api) => api.survey.storageServers(),
   ],
