@@ -32,5 +32,5 @@ containers:
       serves: ['http 10.0.0.103:80'],
     }
   - { vmid: 110, name: neighbor-pve2, node: pve2, storage: local-lvm, diskMiB: 34000 }
-  - { vmid: 111, name: neighbor-pve3, node: pve3, storage: local-lvm, diskMiB: 19000 }
+  - { vmid: 111, name: neighbor-pve3, node: pve3, storage: local-lvm, diskMiB: 14000 }
 backups: [{ vmid: 101, age: 4h }, { vmid: 102, age: 4h }, { vmid: 103, age: 4h, storage: pbs }]

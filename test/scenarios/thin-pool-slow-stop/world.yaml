@@ -12,5 +12,5 @@ containers:
       usedMiB: 15000,
       serves: ['http 10.0.0.101:80'],
     }
-  - { vmid: 110, name: neighbor-pve2, node: pve2, storage: local-lvm, diskMiB: 27000 }
+  - { vmid: 110, name: neighbor-pve2, node: pve2, storage: local-lvm, diskMiB: 25000 }
 backups: [{ vmid: 101, age: 4h }]
