@@ -261,15 +261,15 @@ function fits(input: PlacementInput): boolean {
   return choosePlacement(input).targets.length > 0;
 }
 
-test('the recorded use must fit with the reserve, whatever the size of the disk', () => {
+test('the recorded use must fit with the reserve and ext4’s overhead, not the size of the disk', () => {
   assert.deepEqual(
-    [23, 22.9].map((free) => fits(onThinPool(free))),
+    [35.6, 35.4].map((free) => fits(onThinPool(free))),
     [true, false],
   );
 });
 
 test('a running restore counts with the part of its need that it has not written yet', () => {
-  const takes = resourceDemandOf(onThinPool(43), PVE2);
+  const takes = resourceDemandOf(onThinPool(68.1), PVE2);
   const other = { operation: 'op', container: 'db', target: PVE2, vmid: null, backups: null, turn: true };
   const fitsBeside = (free: number): boolean => {
     const input = onThinPool(free);
@@ -278,11 +278,11 @@ test('a running restore counts with the part of its need that it has not written
       reserved: existingReservations(input.observation, [{ ...other, restoring: true, takes }]),
     });
   };
-  assert.equal(fitsBeside(43), true);
-  assert.equal(fitsBeside(28), true, 'it has written 15 GiB');
-  assert.equal(fitsBeside(22), false, 'the pool has lost more than the restore explains');
-  const tooLarge = resourceDemandOf(onThinPool(43, { diskUsed: 21 * GIB }), PVE2);
-  const input = onThinPool(43);
+  assert.equal(fitsBeside(68.1), true);
+  assert.equal(fitsBeside(53.1), true, 'it has written 15 GiB');
+  assert.equal(fitsBeside(34.5), false, 'the pool has lost more than the restore explains');
+  const tooLarge = resourceDemandOf(onThinPool(68.1, { diskUsed: 21 * GIB }), PVE2);
+  const input = onThinPool(68.1);
   const reserved = existingReservations(input.observation, [{ ...other, restoring: true, takes: tooLarge }]);
   assert.equal(fits({ ...input, reserved }), false);
 });
@@ -293,7 +293,7 @@ test('an old copy that is replaced frees up to the size of its disks', () => {
     input.observation.clusters['home']?.details.push(detailOf('pve2', 105, { config: disk(size * GIB) }));
     return fits(input);
   };
-  assert.deepEqual([13, 12].map(fitsOver), [true, false]);
+  assert.deepEqual([26, 25].map(fitsOver), [true, false]);
 });
 
 test('a test restore or a standby needs space for the size of its disks, or for their data if they have no size', () => {

@@ -232,7 +232,8 @@ test('operations that create no copy, or have ended, reserve nothing', () => {
       memory: GIB,
       disks: { local: 8 * GIB },
       backups: 'nas',
-      needs: { local: { bytes: GIB, node: 'pve2', usedBefore: 0 } },
+      // The data, and ext4's overhead for a disk of 8 GiB.
+      needs: { local: { bytes: Math.ceil(1.2 * GIB), node: 'pve2', usedBefore: 0 } },
     },
   });
   assert.equal(read({ status: 'done' }), null);
