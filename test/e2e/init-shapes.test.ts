@@ -55,7 +55,7 @@ describe('init against the lab', { skip: process.platform !== 'linux' && 'only L
       assert.match(await ok('validate'), new RegExp(`${guests} guests`));
       assert.equal((await ok('check')).match(/ healthy /g)?.length, guests);
       const { stdout, code } = await run('doctor');
-      const found = [...stdout.matchAll(/^(?:WARN|FAIL) +([\w-]+):/gm)].map(([, id]) => id);
+      const found = [...stdout.matchAll(/^(?:WARN|FAIL) +([\w-]+):/gm)].map(([, id = '']) => id);
       assert.deepEqual(found.toSorted(), [...warnings, 'notify-none'].toSorted(), stdout);
       // The missing alert target alone does not change the exit code.
       assert.equal(code, warnings.length === 0 ? 0 : 3);
