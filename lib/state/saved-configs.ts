@@ -6,12 +6,12 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { createDirectory } from '../util/directory.ts';
-import { fileFailure, readText, writeDurable } from './durable.ts';
+import { fileFailure, writeDurable } from './durable.ts';
 import type { StateStore } from './store.ts';
 
 type Store = Pick<StateStore, 'local'>;
 
-function pathOf({ local }: Store, guest: string, epoch: number, type: 'conf' | 'digest'): string {
+function pathOf({ local }: Store, guest: string, epoch: number, type: 'conf' | `${string}.digest`): string {
   return join(local, 'configs', `${guest}@${epoch}.${type}`);
 }
 
@@ -21,17 +21,18 @@ export function savedConfig(store: Store, guest: string, epoch: number): string 
   return existsSync(path) ? path : undefined;
 }
 
-/** Proxmox's digest of the config that was saved; null: none was. Throws StateError. */
-export function savedDigest(store: Store, guest: string, epoch: number): string | null {
-  return readText(pathOf(store, guest, epoch, 'digest'));
+/** An empty file with Proxmox's digest in its name marks a saved config, so that one listing serves all guests. */
+function markerOf(digest: string): `${string}.digest` {
+  return `${digest.replaceAll(/\W/g, '').slice(0, 64)}.digest`;
 }
 
-/** Tells whether a copy's config has been saved, from one listing for all guests. Throws StateError. */
-export function savedConfigTest(store: Store): (guest: string, epoch: number) => boolean {
+/** Tells whether a copy's config has been saved: the one with that digest, or any. Throws StateError. */
+export function savedConfigTest(store: Store): (guest: string, epoch: number, digest?: string) => boolean {
   const directory = join(store.local, 'configs');
   try {
     const files = new Set(existsSync(directory) ? readdirSync(directory) : []);
-    return (guest, epoch) => files.has(basename(pathOf(store, guest, epoch, 'digest')));
+    return (guest, epoch, digest) =>
+      files.has(basename(pathOf(store, guest, epoch, digest === undefined ? 'conf' : markerOf(digest))));
   } catch (error) {
     throw fileFailure(directory, `list ${directory}`, error);
   }
@@ -49,19 +50,28 @@ export function saveConfig(
   } catch (error) {
     throw fileFailure(directory, `create ${directory}`, error);
   }
+  // There is no marker while the config is replaced, so that an interrupted save is repeated.
+  removeFiles(store, guest, (_, type) => type === 'digest');
   writeDurable(pathOf(store, guest, epoch, 'conf'), text);
-  // The digest comes last, so that an interrupted save is repeated.
-  writeDurable(pathOf(store, guest, epoch, 'digest'), digest);
+  writeDurable(pathOf(store, guest, epoch, markerOf(digest)), '');
   removeConfigs(store, guest, epoch);
 }
 
 /** Removes the saved configs of a guest's copies with an epoch below `below`. Throws StateError. */
-export function removeConfigs({ local }: Store, guest: string, below = Infinity): void {
+export function removeConfigs(store: Store, guest: string, below = Infinity): void {
+  removeFiles(store, guest, (epoch) => epoch < below);
+}
+
+function removeFiles(
+  { local }: Store,
+  guest: string,
+  isObsolete: (epoch: number, type: string) => boolean,
+): void {
   const directory = join(local, 'configs');
   try {
     for (const file of existsSync(directory) ? readdirSync(directory) : []) {
-      const [, name, epoch] = /^(.+)@(\d+)\.(?:conf|digest)$/.exec(file) ?? [];
-      if (name === guest && Number(epoch) < below) rmSync(join(directory, file), { force: true });
+      const [, name, epoch, type = ''] = /^(.+)@(\d+)\.(?:\w*\.)?(conf|digest)$/.exec(file) ?? [];
+      if (name === guest && isObsolete(Number(epoch), type)) rmSync(join(directory, file), { force: true });
     }
   } catch (error) {
     throw fileFailure(directory, `remove the saved configs of ${guest} in ${directory}`, error);

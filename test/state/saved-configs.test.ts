@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { configFileText } from '../../lib/pve/replies/config-file.ts';
 import { configFromText } from '../../lib/pve/replies/parse.ts';
 import { stateLocation } from '../../lib/state/directory/location.ts';
-import { removeConfigs, saveConfig, savedConfig, savedDigest } from '../../lib/state/saved-configs.ts';
+import { removeConfigs, saveConfig, savedConfig, savedConfigTest } from '../../lib/state/saved-configs.ts';
 import { scratchFolder } from '../scratch.ts';
 
 test('a saved config reads back with onboot=0, and without the keys that must not be restored', () => {
@@ -39,7 +39,9 @@ test('only the owner can read saved configs, and a copy replaces only the earlie
   ] as const)
     saveConfig(store, name, { epoch, text: `${name} ${epoch}`, digest: `digest ${epoch}` });
   const file = savedConfig(store, 'web', 2) ?? '';
-  assert.deepEqual([readFileSync(file, 'utf8'), savedDigest(store, 'web', 2)], ['web 2', 'digest 2']);
+  assert.equal(readFileSync(file, 'utf8'), 'web 2');
+  const isSaved = savedConfigTest(store);
+  assert.deepEqual([isSaved('web', 2, 'digest 2'), isSaved('web', 2, 'digest 1')], [true, false]);
   assert.deepEqual(
     [file, join(file, '..')].map((path) => statSync(path).mode & 0o777),
     [0o600, 0o700],
@@ -49,7 +51,10 @@ test('only the owner can read saved configs, and a copy replaces only the earlie
     [false, true],
   );
   removeConfigs(store, 'web');
-  assert.deepEqual(readdirSync(join(store.local, 'configs')).toSorted(), ['web-2@1.conf', 'web-2@1.digest']);
+  assert.deepEqual(readdirSync(join(store.local, 'configs')).toSorted(), [
+    'web-2@1.conf',
+    'web-2@1.digest1.digest',
+  ]);
 });
 
 test('with the state in /etc/pve, saved configs go to the local disk', () => {

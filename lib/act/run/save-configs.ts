@@ -10,7 +10,7 @@ import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import { configFileText } from '../../pve/replies/config-file.ts';
-import { saveConfig, savedConfigTest, savedDigest } from '../../state/saved-configs.ts';
+import { saveConfig, savedConfigTest } from '../../state/saved-configs.ts';
 import { once } from '../../util/once.ts';
 import type { ActContext } from '../operation/context.ts';
 
@@ -25,9 +25,7 @@ export async function saveConfigs(context: ActContext, observation: Observation)
     const api = apis.get(cluster);
     if (api === undefined || view?.standalone !== false || !apiResponds(view, node)) continue;
     try {
-      const seen = detailOfCopy(observation, current)?.digest;
-      if (seen === undefined ? isSaved()(container, epoch) : seen === savedDigest(state, container, epoch))
-        continue;
+      if (isSaved()(container, epoch, detailOfCopy(observation, current)?.digest)) continue;
       const config = await api.config(node, vmid, { signal });
       const { description = '', digest = '' } = config.values;
       if (parseLineage(description)?.epoch === epoch)
