@@ -98,7 +98,7 @@ async function powerOff(
     );
   }
   throw new BlockedError(`cannot fence ${node}: ${failures.join('; ') || 'no fence device is configured'}`, {
-    hint: manualFenceAdvice(place),
+    hint: manualFenceAdvice(context, place),
   });
 }
 

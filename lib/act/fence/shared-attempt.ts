@@ -7,6 +7,7 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
 import type { ActContext } from '../operation/context.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
+import { fencesOf, parseNodeKey } from '../../model/cluster/node-key.ts';
 
 const POLL_MS = 1_000;
 /** The longest time that a driver takes. If an attempt has not ended by then, the process that started it is gone. */
@@ -46,7 +47,7 @@ export async function beginFenceAttempt(attempt: FenceAttempt): Promise<string |
       if (waitedFor !== null && record?.failed !== undefined && record.trying === undefined)
         throw new BlockedError(
           `the failover of ${waitedFor} has just failed to fence ${place}, so fencing is not retried yet`,
-          { hint: manualFenceAdvice(place) },
+          { hint: manualFenceAdvice(context, place) },
         );
       if (await claim(attempt, await attempt.allowed(), fenced)) return null;
     } else waitedFor = other;
@@ -55,8 +56,10 @@ export async function beginFenceAttempt(attempt: FenceAttempt): Promise<string |
 }
 
 /** Advice for the operator when no fence powers a node off. The fences may keep reporting power on. */
-export function manualFenceAdvice(place: string): string {
-  return `unplug the node's power cord, then run \`proxwarden fence confirm ${place} --despite-power\``;
+export function manualFenceAdvice({ inventory }: ActContext, place: string): string {
+  const isAllowed = fencesOf(inventory, parseNodeKey(place)).some(({ driver }) => driver === 'manual');
+  const allow = isAllowed ? '' : 'add `- manual` to its fence in the inventory, ';
+  return `unplug the node's power cord, ${allow}then run \`proxwarden fence confirm ${place} --despite-power\``;
 }
 
 /** Ends the attempt, so that the waiting failovers continue. */

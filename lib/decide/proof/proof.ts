@@ -120,8 +120,9 @@ export const TRUTH_TABLE: readonly Row[] = [
     rests: ({ node, neighbour }) => [
       `node ${node} appears to be down, but its guest ${neighbour?.container ?? ''} responds (${neighbour?.probe ?? ''})`,
     ],
+    // `failover --node` would not ask for the confirmation, because its decision does not check the neighbour.
     raise: (e) => [
-      `find out what responds at ${e.neighbour?.probe ?? ''}, or make sure that ${e.node} is powered off and ${confirmStep(e)}`,
+      `find out what responds at ${e.neighbour?.probe ?? ''}, or make sure that ${e.node} is powered off and ${confirmStep({ ...e, confirmCommand: `proxwarden fence confirm ${e.cluster}/${e.node}` })}`,
     ],
   },
   {

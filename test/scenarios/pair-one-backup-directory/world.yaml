@@ -17,3 +17,4 @@ others:
       - { id: backups, content: [backup], shared: true, export: nas }
     containers:
       - { vmid: 102, name: db, node: pve2, storage: tank, onboot: false, serves: ['tcp 10.0.0.102:5432'] }
+    backups: [{ vmid: 102, age: 4h, storage: backups }]
