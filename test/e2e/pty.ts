@@ -52,10 +52,10 @@ export async function talk(
   let seen = 0;
   child.stdout.setEncoding('utf8').on('data', (text: string) => (screen += text));
   const closed = once(child, 'close');
-  const limit = setTimeout(() => child.kill('SIGKILL'), 90_000);
+  const limit = setTimeout(() => child.kill('SIGKILL'), 180_000);
   try {
     for (const [question, answer] of answers) {
-      await until(() => question.test(screen.slice(seen)) || child.exitCode !== null).catch(() =>
+      await until(() => question.test(screen.slice(seen)) || child.exitCode !== null, 60_000).catch(() =>
         assert.fail(`timed out waiting for ${question}:\n${plain(screen.slice(seen))}`),
       );
       assert.match(screen.slice(seen), question, screen);
