@@ -8,6 +8,7 @@ containers:
       mp1: local:101/vm-101-disk-1.raw,mp=/var/lib/web,backup=1,size=2G
       features: nesting=1,keyctl=1
       protection: '1'
+      lxc.cgroup2.devices.allow: 'c 188:* rwm'
   - { vmid: 102, name: db, node: pve2, serves: ['tcp 10.0.0.102:5432'] }
 backups:
   - { vmid: 101, age: 4h }
