@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { messageOf, StateError } from '../util/errors.ts';
-import { readInventoryDirectory } from '../inventory/files.ts';
+import { readInventoryDirectory } from '../inventory/read/files.ts';
 import type { OpenedInventory } from '../inventory/cache.ts';
 import { inventoryPrograms } from '../inventory/program-digests.ts';
 import type { Inventory } from '../model/inventory/inventory.ts';

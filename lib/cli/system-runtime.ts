@@ -8,7 +8,7 @@ import { waitingFor } from '../util/waits.ts';
 /** The PATH for cron jobs, which often have none. It covers `ping` and plugins. */
 const FALLBACK_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
-const loadProbe = once(() => import('../observe/probe.ts'));
+const loadProbe = once(() => import('../observe/checks/probe.ts'));
 
 /** The real runtime. Its parts are loaded lazily, because cron starts the program every minute. */
 export function systemRuntime(env: Runtime['env'] = process.env): Runtime {
@@ -68,7 +68,7 @@ export function systemRuntime(env: Runtime['env'] = process.env): Runtime {
 
 /** Runs an exec check of the inventory. */
 async function runCheck(request: ExecRequest, env: Runtime['env']): Promise<ExecResult> {
-  const { whyUnsafeToRun } = await import('../inventory/programs.ts');
+  const { whyUnsafeToRun } = await import('../inventory/resolve/programs.ts');
   const failure = whyUnsafeToRun(request.file, env);
   if (failure !== null) return { exitCode: null, stdout: '', stderr: '', failure };
   const { execFile } = await import('../system/exec.ts');

@@ -43,7 +43,7 @@ export function hasFailedDependency(
 
 /**
  * Suspends action on a guest whose node is online and whose dependency is down. Starts are exempt: they wait for
- * dependencies themselves (act/copy/dependencies.ts).
+ * dependencies themselves (act/copy/start/dependencies.ts).
  */
 export function dependencyGate(guestCase: GuestCase): Gate | null {
   const { guest, observation, state, neighbours } = guestCase;

@@ -8,8 +8,8 @@
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { sha256Hex, readCacheFile, writeCacheFile } from '../util/cache-file.ts';
-import { readInventoryDirectory, type InventoryDirectory } from './files.ts';
-import { allowedPrograms, FileFinder, type FileLookup } from './programs.ts';
+import { readInventoryDirectory, type InventoryDirectory } from './read/files.ts';
+import { allowedPrograms, FileFinder, type FileLookup } from './resolve/programs.ts';
 import type { Inventory } from '../model/inventory/inventory.ts';
 
 type Env = Readonly<Record<string, string | undefined>>;

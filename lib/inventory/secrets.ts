@@ -3,7 +3,7 @@ import { InputError } from '../util/errors.ts';
 import { NotAFileError, readRegularFile } from '../util/read-file.ts';
 import { registerSecret } from '../util/redact.ts';
 import { printable, shellWord } from '../util/text.ts';
-import { errorCode } from './files.ts';
+import { errorCode } from './read/files.ts';
 import type { SecretRef } from '../model/inventory/references.ts';
 
 const MAX_SECRET_BYTES = 4096;

@@ -2,7 +2,7 @@ import { archiveVolid } from './storage/names.ts';
 import { replicationJobs } from './storage/replication.ts';
 import { changedConfig, formatConfig, formatNet, formatSize, sizeMiB } from './guests/config.ts';
 import { KINDS, type Kind } from './guests/kind.ts';
-import { isCdrom, isDrive, snippetsIn, volumeIn } from './guests/vm-disks.ts';
+import { isCdrom, isDrive, snippetsIn, volumeIn } from './guests/vm/vm-disks.ts';
 import type { DiskContent } from './storage/storage.ts';
 import { guestsOf, type BackupSpec, type GuestSpec } from './spec.ts';
 import { isPbs } from './storage/types.ts';

@@ -1,5 +1,5 @@
 /** Creates and connects the parts of a simulated cluster. */
-import { Auth } from './api/auth.ts';
+import { Auth } from './api/access/auth.ts';
 import { catchUp, takeBacklog } from './api/daemons.ts';
 import { Attached } from './guests/attached.ts';
 import { populate } from './build.ts';
@@ -14,7 +14,7 @@ import { Ha } from './cluster/ha.ts';
 import { Nodes } from './cluster/nodes.ts';
 import { Pmxcfs } from './cluster/pmxcfs.ts';
 import { startGuests } from './cluster/start-all.ts';
-import { vzdumpJobs } from './api/vzdump.ts';
+import { vzdumpJobs } from './api/storage/vzdump.ts';
 import { Statd } from './cluster/statd.ts';
 import { Storages } from './storage/storage.ts';
 import { Tasks } from './tasks.ts';

@@ -4,7 +4,7 @@ import type { Checker } from './checker.ts';
 import { requestStart, requestStop } from './cluster/ha-requests.ts';
 import type { Nodes } from './cluster/nodes.ts';
 import { parseConfigPath } from './guests/kind.ts';
-import { pct, type PctEnd } from './guests/pct.ts';
+import { pct, type PctEnd } from './guests/container/pct.ts';
 import { shutdownNode } from './cluster/power.ts';
 import { carryOutOrder, type QuickOrder, type QuickResult } from './guests/shell.ts';
 import type { ServiceSpec } from './spec.ts';

@@ -1,5 +1,5 @@
 /** The actual state of a lab, for `lab status`, scenarios and test assertions. */
-import { backupJobs } from './api/backup-jobs.ts';
+import { backupJobs } from './api/storage/backup-jobs.ts';
 import { parseConfig } from './guests/config.ts';
 import { nameOf } from './guests/kind.ts';
 import type { LabStatus } from './types.ts';

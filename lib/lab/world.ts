@@ -1,5 +1,5 @@
 import type { WorldSpec } from './spec.ts';
-import type { Auth } from './api/auth.ts';
+import type { Auth } from './api/access/auth.ts';
 import type { Attached } from './guests/attached.ts';
 import type { Checker } from './checker.ts';
 import type { Core } from './core.ts';

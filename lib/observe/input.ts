@@ -3,7 +3,7 @@ import type { Inventory } from '../model/inventory/inventory.ts';
 import type { PveReads } from '../pve/api.ts';
 import type { Runtime } from '../model/runtime.ts';
 import type { State } from '../model/state/state.ts';
-import type { TimeoutCache } from './timeout-cache.ts';
+import type { TimeoutCache } from './checks/timeout-cache.ts';
 
 export interface ObserveInput {
   /**

@@ -8,30 +8,30 @@ import { isStoppedCacheValid, isRunningCacheValid } from '../decide/copies/read-
 import { withLastUpsState } from '../decide/health/battery.ts';
 import { withLastKnownMembers } from '../decide/nodes/unreachable-cluster.ts';
 import { unreachableForMs } from '../decide/nodes/unreachable-since.ts';
-import { pingNode } from './node-ping.ts';
-import { probeAll } from './probe-pool.ts';
-import { addFences, watchdogReads } from './fences.ts';
-import { addDetails, withLastingFacts } from './view-details.ts';
-import { addOtherNode } from './booted-alone.ts';
+import { pingNode } from './nodes/node-ping.ts';
+import { probeAll } from './checks/probe-pool.ts';
+import { addFences, watchdogReads } from './nodes/fences.ts';
+import { addDetails, withLastingFacts } from './cluster/view-details.ts';
+import { addOtherNode } from './nodes/booted-alone.ts';
 import {
   probeUnlessNodeFailed,
   failedNodeOf,
   probeWithTimeoutCache,
   repeatUnansweredChecks,
-} from './check-timeouts.ts';
-import { markHostOnClusterNode, viewOfSurvivor } from './two-node-survivor.ts';
-import { createTimeoutCache, oldestTimeoutIn, probeKey, type TimeoutCache } from './timeout-cache.ts';
-import { addOfflineLineages } from './offline-configs.ts';
-import { clusterView, type ViewDeps } from './view.ts';
-import { planDetailReads, readDetails, unresponsiveNodesOf } from './detail-reads.ts';
+} from './checks/check-timeouts.ts';
+import { markHostOnClusterNode, viewOfSurvivor } from './nodes/two-node-survivor.ts';
+import { createTimeoutCache, oldestTimeoutIn, probeKey, type TimeoutCache } from './checks/timeout-cache.ts';
+import { addOfflineLineages } from './cluster/offline-configs.ts';
+import { clusterView, type ViewDeps } from './cluster/view.ts';
+import { planDetailReads, readDetails, unresponsiveNodesOf } from './cluster/detail-reads.ts';
 import type { ObserveInput } from './input.ts';
-import { confirmOutdated, suspectOutdated } from './outdated.ts';
-import { withCopy } from './guest-probes.ts';
-import { addOperatorChanges } from './operator-changes.ts';
-import { withPairView } from './pair.ts';
-import { prefetchDetails } from './prefetch.ts';
+import { confirmOutdated, suspectOutdated } from './cluster/outdated.ts';
+import { withCopy } from './checks/guest-probes.ts';
+import { addOperatorChanges } from './cluster/operator-changes.ts';
+import { withPairView } from './nodes/pair.ts';
+import { prefetchDetails } from './cluster/prefetch.ts';
 import { isFresh } from '../decide/proof/evidence.ts';
-import { addBackupFacts } from './backup-facts.ts';
+import { addBackupFacts } from './backups/backup-facts.ts';
 
 /** If a poll took longer than this (slow checks, plugs, archives), the cluster is read again at its end. */
 const REFRESH_AFTER_MS = 7_500;

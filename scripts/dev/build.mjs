@@ -22,7 +22,7 @@ const TOGETHER = {
   'quiet.js': [
     'scripts/check-and-failover.ts',
     'lib/system/own-addresses.ts',
-    'lib/observe/probe.ts',
+    'lib/observe/checks/probe.ts',
     'lib/observe/probes/http.ts',
     'lib/pve/client.ts',
     'lib/pve/http/login.ts',

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { backUpNow } from '../../lib/act/backup/manual-backup.ts';
 import { executeOperation, takeOverOperation } from '../../lib/act/failover/execute.ts';
-import { restoreManually } from '../../lib/act/copy/manual-restore.ts';
+import { restoreManually } from '../../lib/act/copy/restore/manual-restore.ts';
 import { FailedError, PveError } from '../../lib/util/errors.ts';
 import type { Operation } from '../../lib/model/operation.ts';
 import { backupOf } from '../decide/parts.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { pctArguments, restoreByPct } from '../../lib/act/copy/pct.ts';
+import { pctArguments, restoreByPct } from '../../lib/act/copy/restore/pct.ts';
 import { PveError } from '../../lib/util/errors.ts';
 import type { ShellConfig } from '../../lib/model/inventory/inventory.ts';
 import type { TaskListEntry } from '../../lib/pve/api.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { withHeartbeat } from '../../lib/act/operation/heartbeat.ts';
 import { createOperation } from '../../lib/act/operation/create.ts';
-import { waitForHigherPriority } from '../../lib/act/copy/start-order.ts';
+import { waitForHigherPriority } from '../../lib/act/copy/start/start-order.ts';
 import type { Operation } from '../../lib/model/operation.ts';
 import { MINUTE } from '../decide/parts.ts';
 import { ActBench } from './bench.ts';

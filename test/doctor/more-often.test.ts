@@ -6,7 +6,7 @@ import { maxRetainedCount, retentionFor } from '../../lib/features/doctor/decide
 import { runsOfWeek } from '../../lib/features/doctor/decide/backups/schedule.ts';
 import type { DoctorFinding } from '../../lib/features/doctor/decide/facts.ts';
 import type { RetentionPolicy } from '../../lib/model/inventory/inventory.ts';
-import { parseBackupResults } from '../../lib/observe/backup-results.ts';
+import { parseBackupResults } from '../../lib/observe/backups/backup-results.ts';
 import { visit, type Patient } from './clinic.ts';
 import { saved } from './plants.ts';
 import { fc } from '../seeded.ts';

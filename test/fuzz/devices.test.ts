@@ -15,7 +15,7 @@ import { ProbeResult } from '../../lib/model/cluster/observation.ts';
 import { execFile } from '../../lib/system/exec.ts';
 import type { HttpCall } from '../../lib/model/inventory/fence.ts';
 import type { ProbeSpec } from '../../lib/model/inventory/probe.ts';
-import { runProbe } from '../../lib/observe/probe.ts';
+import { runProbe } from '../../lib/observe/checks/probe.ts';
 import { rawServer } from '../contract/raw-server.ts';
 import { password } from '../secrets.ts';
 import { assertClear, assertReadable } from './clear.ts';

@@ -14,7 +14,7 @@ import { composeDescription, formatLineage, parseLineage, Lineage } from '../../
 import { ProbeResult } from '../../lib/model/cluster/observation.ts';
 import { BackupView } from '../../lib/model/cluster/storage.ts';
 import { readRunFile, RunFile } from '../../lib/lab/control/runfile.ts';
-import { runProbe } from '../../lib/observe/probe.ts';
+import { runProbe } from '../../lib/observe/checks/probe.ts';
 import { parseArchivedConfig } from '../../lib/pve/replies/guest.ts';
 import { NO_PROGRESS, readProgress } from '../../lib/pve/replies/progress.ts';
 import { TaskLogReply, TaskStatusReply } from '../../lib/pve/replies/schemas.ts';

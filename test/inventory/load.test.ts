@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { nodeTypoWarnings } from '../../lib/inventory/node-typos.ts';
+import { nodeTypoWarnings } from '../../lib/inventory/resolve/node-typos.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
 import { container, folder, HEAD, linesIn, linesOf } from './folder.ts';
 import { FULL, HOOKS, LAB } from './full.ts';

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { readInventoryDirectory } from '../../lib/inventory/files.ts';
+import { readInventoryDirectory } from '../../lib/inventory/read/files.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
 import { lastValidSnapshot, buildFallbackInventory } from '../../lib/inventory/fallback.ts';
 import { storeInventory, readStoredInventory } from '../../lib/state/last-valid.ts';

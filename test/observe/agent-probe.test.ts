@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '../../lib/util/clock.ts';
-import { runProbe } from '../../lib/observe/probe.ts';
+import { runProbe } from '../../lib/observe/checks/probe.ts';
 import { RequestError } from '../../lib/pve/http/failure.ts';
 
 const SPEC = { kind: 'agent', container: 'home', label: 'guest agent', attempts: 1 } as const;

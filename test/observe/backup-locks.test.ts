@@ -1,7 +1,7 @@
 /** Tests whether the backup that has locked a container is over. Only then may the lock be removed. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { addBackupLocks } from '../../lib/observe/backup-locks.ts';
+import { addBackupLocks } from '../../lib/observe/backups/backup-locks.ts';
 import { ActBench, SPEC } from '../act/bench.ts';
 import { detailOf } from '../decide/parts.ts';
 import { world } from '../decide/world.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { viewOfLoneBootedNode } from '../../lib/observe/booted-alone.ts';
+import { viewOfLoneBootedNode } from '../../lib/observe/nodes/booted-alone.ts';
 import type { ShellCommand } from '../../lib/model/runtime.ts';
 import type { ClusterView } from '../../lib/model/cluster/observation.ts';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../lib/lab/virtual-clock.ts';
 import type { ProbeSpec } from '../../lib/model/inventory/probe.ts';
-import { allChecksPassQuickly } from '../../lib/observe/quick-poll.ts';
+import { allChecksPassQuickly } from '../../lib/observe/checks/quick-poll.ts';
 import { containerOf, probeOf } from '../decide/parts.ts';
 
 const CHECKS: ProbeSpec[] = [

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NodeView } from '../../lib/model/cluster/observation.ts';
-import { withLastingFacts } from '../../lib/observe/view-details.ts';
+import { withLastingFacts } from '../../lib/observe/cluster/view-details.ts';
 
 const BARE = { name: 'pve2', memTotal: 8, memUsed: 1, uptimeSeconds: 9, bridges: null, machine: null };
 

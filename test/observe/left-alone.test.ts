@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { partitionProblems } from '../../lib/observe/two-node-survivor.ts';
+import { partitionProblems } from '../../lib/observe/nodes/two-node-survivor.ts';
 import { World } from '../decide/world.ts';
 
 test('advises checking the network if all nodes respond but each sees only itself', () => {

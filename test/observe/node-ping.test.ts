@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { pingNode } from '../../lib/observe/node-ping.ts';
+import { pingNode } from '../../lib/observe/nodes/node-ping.ts';
 import type { ProbeSpec } from '../../lib/model/inventory/probe.ts';
 import { probeOf } from '../decide/parts.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startOf } from '../../lib/observe/operator-changes.ts';
+import { startOf } from '../../lib/observe/cluster/operator-changes.ts';
 
 const task = (type: string, startedAt: number, ours = false) => ({
   upid: `UPID:${startedAt}`,

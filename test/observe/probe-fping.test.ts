@@ -4,7 +4,7 @@ import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { systemClock } from '../../lib/util/clock.ts';
-import { probeAll } from '../../lib/observe/probe-pool.ts';
+import { probeAll } from '../../lib/observe/checks/probe-pool.ts';
 import { findFping } from '../../lib/observe/probes/fping.ts';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
 import { eventually, lives, probe, script, tempFolder } from './probe-helpers.ts';

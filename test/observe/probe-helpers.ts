@@ -11,7 +11,7 @@ import { systemClock } from '../../lib/util/clock.ts';
 import type { ProbeResult } from '../../lib/model/cluster/observation.ts';
 import { execFile } from '../../lib/system/exec.ts';
 import type { ProbeSpec } from '../../lib/model/inventory/probe.ts';
-import { runProbe } from '../../lib/observe/probe.ts';
+import { runProbe } from '../../lib/observe/checks/probe.ts';
 
 export const DAY_MS = 86_400_000;
 

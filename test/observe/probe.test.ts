@@ -3,7 +3,7 @@ import { createServer } from 'node:net';
 import { test } from 'node:test';
 import type { Clock } from '../../lib/util/clock.ts';
 import { execFile } from '../../lib/system/exec.ts';
-import { runProbe } from '../../lib/observe/probe.ts';
+import { runProbe } from '../../lib/observe/checks/probe.ts';
 import { findInHostsFile } from '../../lib/util/hosts-file.ts';
 import { isLoopback } from '../../lib/util/address.ts';
 import { networkErrorCode, connectionFailure } from '../../lib/observe/probes/reasons.ts';

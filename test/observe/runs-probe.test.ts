@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '../../lib/util/clock.ts';
 import { FailedError } from '../../lib/util/errors.ts';
-import { runProbe } from '../../lib/observe/probe.ts';
+import { runProbe } from '../../lib/observe/checks/probe.ts';
 import { RequestError } from '../../lib/pve/http/failure.ts';
 
 async function asked(stateOf?: () => Promise<string>, timeoutMs = 10_000): Promise<string> {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../lib/lab/virtual-clock.ts';
-import { createTimeoutCache } from '../../lib/observe/timeout-cache.ts';
+import { createTimeoutCache } from '../../lib/observe/checks/timeout-cache.ts';
 
 /** An API that responds within 5 ms, or times out after three seconds. */
 function open() {

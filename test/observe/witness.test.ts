@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';
 import { VirtualClock } from '../../lib/lab/virtual-clock.ts';
 import type { WitnessReport } from '../../lib/model/cluster/pair.ts';
-import { withOneWitnessQuery } from '../../lib/observe/witness.ts';
+import { withOneWitnessQuery } from '../../lib/observe/nodes/witness.ts';
 import type { PveApi } from '../../lib/pve/api.ts';
 import { openState } from '../../lib/state/store.ts';
 import { paired } from '../decide/pair-world.ts';

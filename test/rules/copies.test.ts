@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { removePartialVm } from '../../lib/act/copy/remove.ts';
-import { restoreCopy } from '../../lib/act/copy/restore.ts';
+import { restoreCopy } from '../../lib/act/copy/restore/restore.ts';
 import type { Step } from '../../lib/act/operation/steps.ts';
 import { formatLineage, PROXWARDEN_TAG, type Lineage } from '../../lib/model/copies/lineage.ts';
 import { PveError } from '../../lib/util/errors.ts';

@@ -1,9 +1,9 @@
 /** Operations that stand right before a step, for the tests of the rules. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import type { AttemptCopy } from '../../lib/act/copy/restore-once.ts';
+import type { AttemptCopy } from '../../lib/act/copy/restore/restore-once.ts';
 import { removeUnstarted } from '../../lib/act/copy/remove.ts';
-import { startCopy } from '../../lib/act/copy/start.ts';
+import { startCopy } from '../../lib/act/copy/start/start.ts';
 import { runStep, type OperationContext, type Step } from '../../lib/act/operation/steps.ts';
 import { formatLineage, PROXWARDEN_TAG, type Lineage } from '../../lib/model/copies/lineage.ts';
 import type { FailoverAction } from '../../lib/model/decision.ts';

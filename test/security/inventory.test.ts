@@ -4,8 +4,8 @@ import { chmodSync, realpathSync, renameSync, symlinkSync, writeFileSync } from 
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { loadInventory } from '../../lib/inventory/load.ts';
-import { findWorldWritable } from '../../lib/inventory/files.ts';
-import { whyUnsafeToRun } from '../../lib/inventory/programs.ts';
+import { findWorldWritable } from '../../lib/inventory/read/files.ts';
+import { whyUnsafeToRun } from '../../lib/inventory/resolve/programs.ts';
 import { readSecret } from '../../lib/inventory/secrets.ts';
 import { folder, HEAD, linesIn, linesOf } from '../inventory/folder.ts';
 

@@ -66,7 +66,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/features/phone/tell/ntfy.ts': deadline('ten seconds', 'phone/ntfy.test.ts'),
   'lib/features/phone/tell/round-trip.ts': poll('two minutes', 'phone/buttons.test.ts'),
   'lib/act/operation/read-watch.ts': poll('30 minutes', SCENARIOS),
-  'lib/act/copy/wait-for-evidence.ts': poll(
+  'lib/act/copy/start/wait-for-evidence.ts': poll(
     'none while it is proven that no other copy runs; each run resumes',
     SCENARIOS,
   ),
@@ -74,8 +74,8 @@ const WAITS: Readonly<Record<string, Listed>> = {
     'five seconds for a name; the files are the kernel’s or root’s',
     'system/routes.test.ts',
   ),
-  'lib/act/copy/start-gate.ts': poll('twelve seconds', SCENARIOS),
-  'lib/act/copy/verify.ts': poll('the guest’s verify time', 'act/failover.test.ts'),
+  'lib/act/copy/start/start-gate.ts': poll('twelve seconds', SCENARIOS),
+  'lib/act/copy/start/verify.ts': poll('the guest’s verify time', 'act/failover.test.ts'),
   'lib/features/drill/act/wait-for-checks.ts': poll('the verify time, two minutes at least', SCENARIOS),
   'lib/features/drill/act/agent-check.ts': poll('twenty seconds for each program', SCENARIOS),
   'lib/act/operation/config-lock.ts': poll('75 seconds', SCENARIOS),
@@ -122,12 +122,12 @@ const WAITS: Readonly<Record<string, Listed>> = {
     'a minute without a response, or a minute after the request',
     'act/run-task.test.ts',
   ),
-  'lib/act/copy/pct.ts': poll('until the task is listed, some seconds', 'act/pct.test.ts'),
+  'lib/act/copy/restore/pct.ts': poll('until the task is listed, some seconds', 'act/pct.test.ts'),
   'lib/act/original/busy-vm.ts': poll('the guest’s rebootGrace', SCENARIOS),
   'lib/act/original/returned.ts': poll('a start in progress, about a minute', 'act/reconcile.test.ts'),
-  'lib/act/copy/dependencies.ts': poll('half an hour', SCENARIOS),
-  'lib/act/copy/boot-order.ts': poll('ten minutes', SCENARIOS),
-  'lib/act/copy/start-order.ts': poll('ten minutes', SCENARIOS),
+  'lib/act/copy/start/dependencies.ts': poll('half an hour', SCENARIOS),
+  'lib/act/copy/start/boot-order.ts': poll('ten minutes', SCENARIOS),
+  'lib/act/copy/start/start-order.ts': poll('ten minutes', SCENARIOS),
   'lib/act/operation/slot-signal.ts': poll(
     'as long as operations of this run continue; an hour for a slot',
     'act/batch.test.ts',
@@ -188,7 +188,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
   },
   'lib/features/setup/install/managed-files.ts': regular,
   'lib/system/service-paths.ts': ofRoot,
-  'lib/inventory/files.ts': regular,
+  'lib/inventory/read/files.ts': regular,
   'lib/util/cache-file.ts': { ...regular, tests: [FILES, 'inventory/memo.test.ts'] },
   'lib/inventory/program-digests.ts': {
     limit: 'programs that were found to be regular files',
@@ -203,9 +203,9 @@ const WAITS: Readonly<Record<string, Listed>> = {
     tests: [FILES, 'lab/runfile.test.ts'],
   },
   'lib/observe/certificate.ts': deadline('5 s', PEERS),
-  'lib/observe/probe.ts': deadline('the check’s timeout, for each attempt', PEERS),
+  'lib/observe/checks/probe.ts': deadline('the check’s timeout, for each attempt', PEERS),
   'lib/observe/probes/dns.ts': deadline('the check’s timeout', PEERS),
-  'lib/observe/probe-pool.ts': {
+  'lib/observe/checks/probe-pool.ts': {
     limit: 'a tenth of a second, as long as probes wait for a slot',
     stop: 'ends soon',
     tests: ['observe/prober.test.ts'],
@@ -220,16 +220,16 @@ const WAITS: Readonly<Record<string, Listed>> = {
   },
   'lib/observe/probes/tcp.ts': deadline('the check’s timeout', PEERS),
   'lib/observe/probes/ups.ts': deadline('the canary’s timeout', 'observe/ups.test.ts'),
-  'lib/observe/check-timeouts.ts': deadline(
+  'lib/observe/checks/check-timeouts.ts': deadline(
     'the check’s timeout, or until its node is known to be offline',
     PEERS,
   ),
-  'lib/observe/timeout-cache.ts': {
+  'lib/observe/checks/timeout-cache.ts': {
     limit: 'each request has a deadline; a target that just timed out gets 0.2 s',
     stop: 'the poll ends, and all its requests with it',
     tests: ['observe/silences.test.ts'],
   },
-  'lib/observe/witness.ts': {
+  'lib/observe/nodes/witness.ts': {
     limit: 'eight seconds for the result of another process’s query',
     stop: 'the sleep rejects',
     tests: ['observe/witness.test.ts'],

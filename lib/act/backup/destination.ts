@@ -18,7 +18,7 @@ import {
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { GuestState } from '../../model/state/state.ts';
-import { isServedByNode } from '../../observe/storage-hosts.ts';
+import { isServedByNode } from '../../observe/backups/storage-hosts.ts';
 import { FailedError } from '../../util/errors.ts';
 import { listed } from '../../util/text.ts';
 import type { ActContext } from '../operation/context.ts';

@@ -8,7 +8,7 @@ import {
 import type { Copy } from '../../model/decision.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { backupStoragesIn } from '../../model/inventory/backup-storages.ts';
-import { listBackupsViaNodes } from '../../observe/backups.ts';
+import { listBackupsViaNodes } from '../../observe/backups/backups.ts';
 import { archiveOf, storageOf } from '../../model/cluster/volid.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { ActContext } from '../operation/context.ts';

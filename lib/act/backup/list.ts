@@ -1,5 +1,5 @@
 /** Lists the backups of all of a guest's copies on its backup storages, with their archived configs. Read-only. */
-import { viewForBackups } from '../../observe/backup-view.ts';
+import { viewForBackups } from '../../observe/backups/backup-view.ts';
 import { lineagesAt } from '../../model/cluster/guest-lookup.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import type { Copy } from '../../model/decision.ts';
@@ -9,7 +9,7 @@ import { poolSize, vmidOfEpoch } from '../../model/inventory/vmid-pool.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import { FailedError } from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { readBackupStorage } from '../../observe/backups.ts';
+import { readBackupStorage } from '../../observe/backups/backups.ts';
 import type { ActContext } from '../operation/context.ts';
 import { findCurrentCopy } from '../operation/current-copy.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
@@ -17,7 +17,7 @@ import { byPreference } from '../../decide/backups/choose.ts';
 import { nextToInspect, RECENT_BACKUPS } from '../../decide/backups/to-inspect.ts';
 import { backupStoragesIn, hasSeveralStorages } from '../../model/inventory/backup-storages.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
-import { addStorageHosts } from '../../observe/storage-hosts.ts';
+import { addStorageHosts } from '../../observe/backups/storage-hosts.ts';
 
 export interface GuestBackups {
   readonly current: Copy;

@@ -4,7 +4,7 @@ import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
-import { addStorageHosts } from '../../observe/storage-hosts.ts';
+import { addStorageHosts } from '../../observe/backups/storage-hosts.ts';
 import { messageOf, rethrowUnlessExpected } from '../../util/errors.ts';
 import type { ActContext } from '../operation/context.ts';
 import { findDestinations } from './destination.ts';

@@ -11,7 +11,7 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { GuestState, PreOutageBackup, State } from '../../model/state/state.ts';
 import { archiveOf, storageOf, vmidOfVolid } from '../../model/cluster/volid.ts';
-import { nodesWithStorage } from '../../observe/backups.ts';
+import { nodesWithStorage } from '../../observe/backups/backups.ts';
 import type { ActContext } from '../operation/context.ts';
 import { NoQuorumError, quorateApi } from '../operation/steps.ts';
 

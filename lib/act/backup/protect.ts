@@ -3,7 +3,7 @@ import type { FailoverAction } from '../../model/decision.ts';
 import { volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { archiveOf, storageOf } from '../../model/cluster/volid.ts';
 import { FailedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
-import { listBackupsViaNodes } from '../../observe/backups.ts';
+import { listBackupsViaNodes } from '../../observe/backups/backups.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';

@@ -6,7 +6,7 @@ import { formatBackupNotes, type BackupPurpose } from '../../decide/backups/note
 import { FailedError, PveError, rethrowUnlessRequestFailed, messageOf } from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { BackupDestination } from '../../decide/backups/storages.ts';
-import { listBackupsViaNodes } from '../../observe/backups.ts';
+import { listBackupsViaNodes } from '../../observe/backups/backups.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
 import { createdArchive } from '../../pve/task.ts';

@@ -6,8 +6,8 @@ import { attemptsOf, withAttempts, type AbandonedCopy } from '../../model/copies
 import type { FailoverAction } from '../../model/decision.ts';
 import { emptyGuestState } from '../../model/state/state.ts';
 import type { OperationContext } from '../operation/steps.ts';
-import type { AttemptCopy } from './restore-once.ts';
-import { requestedRestoreStep } from './interrupted-restore.ts';
+import type { AttemptCopy } from './restore/restore-once.ts';
+import { requestedRestoreStep } from './restore/interrupted-restore.ts';
 import { plannedSource } from '../../model/copies/copy-source.ts';
 
 /** The record of the current attempt's copy; null if the operation has not touched that vmid. */

@@ -9,7 +9,7 @@ import { standbyVmids } from '../../model/copies/standby.ts';
 import { leaveTestPool } from './leave-pool.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
-import { isCopyOfOperation, readCopy, type AttemptCopy } from './restore-once.ts';
+import { isCopyOfOperation, readCopy, type AttemptCopy } from './restore/restore-once.ts';
 import { createBackup } from '../backup/vzdump.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { removeBackupProtection } from '../backup/protect.ts';

@@ -4,7 +4,7 @@ import { copyKey } from '../../decide/copies/names.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { composeDescription, RETIRED_TAG, PROXWARDEN_TAG, type Lineage } from '../../model/copies/lineage.ts';
 import type { OperationContext } from '../operation/steps.ts';
-import type { AttemptCopy } from './restore-once.ts';
+import type { AttemptCopy } from './restore/restore-once.ts';
 
 /** The tags that a copy inherits from its original, plus ProxWarden's tag. */
 export function copyTags(previous: readonly string[]): string[] {

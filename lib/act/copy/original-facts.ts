@@ -17,7 +17,7 @@ import { ARCHIVE_STEPS, UNVERIFIED } from '../../model/copies/kept-archive.ts';
 import type { Copy, OriginalArchive } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
-import { listBackupsViaNodes } from '../../observe/backups.ts';
+import { listBackupsViaNodes } from '../../observe/backups/backups.ts';
 import type { ActContext } from '../operation/context.ts';
 import { quorateApi } from '../operation/steps.ts';
 import { backupStoragesIn, backupStoragesText } from '../../model/inventory/backup-storages.ts';

@@ -18,8 +18,8 @@ import { markCopyRemoved } from '../../model/phase.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { setConfig, setTags } from '../operation/read-back.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import { readCopy, type AttemptCopy } from './restore-once.ts';
-import { isTaskRunning } from './interrupted-restore.ts';
+import { readCopy, type AttemptCopy } from './restore/restore-once.ts';
+import { isTaskRunning } from './restore/interrupted-restore.ts';
 
 /** Keeps the unlocked remains of a restore. Throws BlockedError while a restore of that vmid is running. Idempotent. */
 export async function keepPartialAsPlaceholder(

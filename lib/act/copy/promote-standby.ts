@@ -19,15 +19,15 @@ import { parseLineage } from '../../model/copies/lineage.ts';
 import { STANDBY_TAG } from '../../model/copies/standby.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { protectBackup } from '../backup/protect.ts';
-import { isCopyOfOperation, readCopy, type AttemptCopy } from './restore-once.ts';
+import { isCopyOfOperation, readCopy, type AttemptCopy } from './restore/restore-once.ts';
 import { copyNotes, copyTags } from './notes.ts';
 import { CancelledError } from '../operation/outcome.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import { markRestored } from '../../model/phase.ts';
-import { assertBridges } from './bridges.ts';
-import { wasRestoredIncompletely } from './incomplete-restore.ts';
+import { assertBridges } from './restore/bridges.ts';
+import { wasRestoredIncompletely } from './restore/incomplete-restore.ts';
 
 /** A concurrent config change may happen once, but is unlikely to recur. */
 const TRIES = 3;

@@ -6,10 +6,10 @@ import type { StepRecord } from '../../model/operation.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import { isInterruptedRestore, startedRestoreStep } from './interrupted-restore.ts';
+import { isInterruptedRestore, startedRestoreStep } from './restore/interrupted-restore.ts';
 import { discardPartialCopy } from './partial-copy.ts';
 import { removeCopy, removePartialVm, type CopyRemoval } from './remove.ts';
-import { readCopy, type AttemptCopy } from './restore-once.ts';
+import { readCopy, type AttemptCopy } from './restore/restore-once.ts';
 
 /** Deletes a stopped copy if the operation created it and nobody has protected it. */
 export async function removeTestCopy(

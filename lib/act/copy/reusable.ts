@@ -17,7 +17,7 @@ import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';
 import { originalHadOnboot } from './promote-standby.ts';
-import { isCopyOfOperation, readCopy, type AttemptCopy } from './restore-once.ts';
+import { isCopyOfOperation, readCopy, type AttemptCopy } from './restore/restore-once.ts';
 import { removeUnstarted } from './remove.ts';
 import { forgetAttemptAt, recordAttempt } from './abandoned.ts';
 import { copyNotes } from './notes.ts';

@@ -6,8 +6,8 @@ import type { StepNote } from '../../model/step-note.ts';
 import { protectBackup } from '../backup/protect.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { promoteStandby, protectStandbyBackup } from './promote-standby.ts';
-import type { AttemptCopy } from './restore-once.ts';
-import { restoreCopy } from './restore.ts';
+import type { AttemptCopy } from './restore/restore-once.ts';
+import { restoreCopy } from './restore/restore.ts';
 import { adoptReusableCopy, removeConflictingCopy } from './reusable.ts';
 
 interface SourceDriver {

@@ -23,7 +23,7 @@ import {
 import { formatDuration } from '../../util/units.ts';
 import { waitingFor } from '../../util/waits.ts';
 import { createBackup } from '../backup/vzdump.ts';
-import { buildRestoreCall, usbOverrides } from '../copy/restore-call.ts';
+import { buildRestoreCall, usbOverrides } from '../copy/restore/restore-call.ts';
 import { removeTestCopy } from '../copy/remove-test-copy.ts';
 import { CancelledError } from '../operation/outcome.ts';
 import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';

@@ -14,10 +14,10 @@ import {
 import type { Operation } from '../../model/operation.ts';
 import { closeAttempt, failAttempt, hasRequestedStart, phaseOf } from '../../model/phase.ts';
 import { formatDuration } from '../../util/units.ts';
-import type { AttemptCopy } from '../copy/restore-once.ts';
-import { restoreCopy } from '../copy/restore.ts';
-import { startCopy, takeOverStopped } from '../copy/start.ts';
-import { verifyCopy } from '../copy/verify.ts';
+import type { AttemptCopy } from '../copy/restore/restore-once.ts';
+import { restoreCopy } from '../copy/restore/restore.ts';
+import { startCopy, takeOverStopped } from '../copy/start/start.ts';
+import { verifyCopy } from '../copy/start/verify.ts';
 import {
   UnexpectedResponseError,
   errorToCause,

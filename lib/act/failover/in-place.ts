@@ -10,15 +10,15 @@ import { FailedError, messageOf, PveError, rethrowUnlessStepFailed } from '../..
 import type { StepRecord } from '../../model/operation.ts';
 import { phaseOf } from '../../model/phase.ts';
 import { isWarning } from '../../model/step-note.ts';
-import { verifyCopy } from '../copy/verify.ts';
+import { verifyCopy } from '../copy/start/verify.ts';
 import { lostQuorum, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { UnexpectedResponseError, type OperationOutcome } from '../operation/outcome.ts';
-import { waitForDependencies } from '../copy/dependencies.ts';
-import { retryWhileNodeBoots, waitForHigherPriority } from '../copy/start-order.ts';
+import { waitForDependencies } from '../copy/start/dependencies.ts';
+import { retryWhileNodeBoots, waitForHigherPriority } from '../copy/start/start-order.ts';
 import { runTask } from '../operation/task.ts';
 import { blockOlderCopies } from '../original/unreachable-copies.ts';
 import { stopSource } from '../original/source.ts';
-import { gatedStart, stopGate, type StartGateInput } from '../copy/start-gate.ts';
+import { gatedStart, stopGate, type StartGateInput } from '../copy/start/start-gate.ts';
 
 /** How long a resumed guest needs to repeat its failed writes. */
 const WRITE_RETRY_MS = 3_000;

@@ -10,10 +10,10 @@ import { targetLabel, volidInCluster } from '../../decide/copies/clusters-and-vm
 import { vmidOfVolid, archiveOf, storageOf } from '../../model/cluster/volid.ts';
 import { hasBegun, isPastSafeRollback } from '../../model/phase.ts';
 import { BlockedError, FailedError } from '../../util/errors.ts';
-import { prestartChecks } from '../../observe/check-timeouts.ts';
-import { clusterView } from '../../observe/view.ts';
+import { prestartChecks } from '../../observe/checks/check-timeouts.ts';
+import { clusterView } from '../../observe/cluster/view.ts';
 import { busyGuests, reservationsOfOthers } from '../operation/running.ts';
-import type { AttemptCopy } from '../copy/restore-once.ts';
+import type { AttemptCopy } from '../copy/restore/restore-once.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { CancelledError } from '../operation/outcome.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';

@@ -24,9 +24,9 @@ import type { StepRecord } from '../../model/operation.ts';
 import { removeBackupProtection } from '../backup/protect.ts';
 import { removeGuard } from '../original/ha-guard.ts';
 import { restoreOnbootByShell, startUnguarded } from '../original/restore-onboot.ts';
-import { isCopyOfOperation, readCopy, type AttemptCopy } from '../copy/restore-once.ts';
+import { isCopyOfOperation, readCopy, type AttemptCopy } from '../copy/restore/restore-once.ts';
 import { hasOwnVmid, removePartialVm, removeUnstarted } from '../copy/remove.ts';
-import { ownRestoreStatus } from '../copy/interrupted-restore.ts';
+import { ownRestoreStatus } from '../copy/restore/interrupted-restore.ts';
 import {
   asAttempt,
   forgetAttemptAt,
@@ -41,9 +41,9 @@ import { fenceNode } from '../fence/fence.ts';
 import { NoQuorumError, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { moveConfigBack } from '../original/move-config.ts';
 import { errorToCause, ActionRequiredError, type OperationOutcome } from '../operation/outcome.ts';
-import { hasCompetingCopy } from '../copy/competing-copy.ts';
+import { hasCompetingCopy } from '../copy/start/competing-copy.ts';
 import { restartSource, stopSource } from '../original/source.ts';
-import { HiddenClusterError } from '../copy/start-gate.ts';
+import { HiddenClusterError } from '../copy/start/start-gate.ts';
 import { fencesOf } from '../../model/cluster/node-key.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import { beginRollback, hasBegun, stepsAt } from '../../model/phase.ts';

@@ -12,7 +12,7 @@ import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import { ONBOOT_DELAY_SECONDS } from '../../model/cluster/onboot-delay.ts';
 import type { PairCheck } from '../../model/cluster/pair.ts';
-import { checkPairMember } from '../../observe/pair.ts';
+import { checkPairMember } from '../../observe/nodes/pair.ts';
 import type { ActContext } from '../operation/context.ts';
 
 /** A repaired firewall, privilege or plug setting counts after this time. */

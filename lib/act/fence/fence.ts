@@ -10,7 +10,7 @@ import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts'
 import type { State } from '../../model/state/state.ts';
 import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
 import type { FenceDriver } from '../../fence/switch.ts';
-import { repeatUnansweredChecks } from '../../observe/check-timeouts.ts';
+import { repeatUnansweredChecks } from '../../observe/checks/check-timeouts.ts';
 import { beginFenceAttempt, manualFenceAdvice, endFenceAttempt } from './shared-attempt.ts';
 import { fencesOf } from '../../model/cluster/node-key.ts';
 import { switchPower } from './switch-power.ts';

@@ -23,7 +23,7 @@ import { fencesOf } from '../../model/cluster/node-key.ts';
 import { operationsToCancel, revokeFenceProof } from './dependent-operations.ts';
 import { switchPower } from './switch-power.ts';
 import { isPaired, peerKey, type PairedCluster, witnessUrl } from '../../decide/nodes/pair.ts';
-import { askWitness } from '../../observe/pair.ts';
+import { askWitness } from '../../observe/nodes/pair.ts';
 import type { WitnessReport } from '../../model/cluster/pair.ts';
 
 /** An orderly shutdown waits up to three minutes for the guests (docs/dev/proxmox.md, “Power”). */

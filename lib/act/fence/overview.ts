@@ -6,7 +6,7 @@ import { confirmationStatus } from '../../decide/nodes/confirmed-off.ts';
 import type { FenceConfig } from '../../model/inventory/fence.ts';
 import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { clusterView } from '../../observe/view.ts';
+import { clusterView } from '../../observe/cluster/view.ts';
 import { formatAgo, formatUntil } from '../../util/units.ts';
 import { powerSwitches, readPower } from '../../fence/driver.ts';
 import { createPveFence } from './pve.ts';

@@ -2,7 +2,7 @@
 import { setMaxListeners } from 'node:events';
 import { DeadlineError, withDeadline } from '../../util/clock.ts';
 import { FailedError } from '../../util/errors.ts';
-import { createTimeoutCache } from '../../observe/timeout-cache.ts';
+import { createTimeoutCache } from '../../observe/checks/timeout-cache.ts';
 import { formatDuration } from '../../util/units.ts';
 import type { OperationContext } from './steps.ts';
 

@@ -1,7 +1,7 @@
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Inventory, ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { PveApi } from '../../pve/api.ts';
-import type { TimeoutCache } from '../../observe/timeout-cache.ts';
+import type { TimeoutCache } from '../../observe/checks/timeout-cache.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import type { OperationStore } from '../../state/operations.ts';
 import type { StateStore } from '../../state/store.ts';

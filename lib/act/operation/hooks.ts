@@ -2,7 +2,7 @@
  * Runs hooks, the operator's executables, around a failover: with an argument array, no shell and nothing inherited.
  */
 import { FailedError } from '../../util/errors.ts';
-import { whyUnsafeToRun } from '../../inventory/programs.ts';
+import { whyUnsafeToRun } from '../../inventory/resolve/programs.ts';
 import type { Hook } from '../../model/inventory/references.ts';
 import { redact } from '../../util/redact.ts';
 import { plainText } from '../../util/text.ts';

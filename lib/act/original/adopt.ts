@@ -17,7 +17,7 @@ import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { endOperation } from '../../model/phase.ts';
 import { emptyGuestState } from '../../model/state/state.ts';
-import { addDetails } from '../../observe/view-details.ts';
+import { addDetails } from '../../observe/cluster/view-details.ts';
 import {
   BlockedError,
   FailedError,

@@ -8,7 +8,7 @@ import { FailedError } from '../../util/errors.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 import { formatDuration } from '../../util/units.ts';
-import { probeOnce } from '../copy/verify.ts';
+import { probeOnce } from '../copy/start/verify.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 
 const POLL_INTERVAL_MS = 30_000;

@@ -14,8 +14,8 @@ import { BlockedError, FailedError, messageOf, rethrowUnlessRequestFailed } from
 import type { PveApi } from '../../pve/api.ts';
 import { configFacts, configFromText, type ConfigFacts } from '../../pve/replies/parse.ts';
 import type { Operation } from '../../model/operation.ts';
-import { addDetails } from '../../observe/view-details.ts';
-import { clusterView } from '../../observe/view.ts';
+import { addDetails } from '../../observe/cluster/view-details.ts';
+import { clusterView } from '../../observe/cluster/view.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { pollForEffect } from '../operation/read-back.ts';
 import { proveOtherCopiesOff } from './prove-off.ts';

@@ -7,8 +7,8 @@ import { configPath, guestLabel, guestCommand } from '../../model/cluster/guest-
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
-import { readCopy } from '../copy/restore-once.ts';
-import { ownRestoreStatus } from '../copy/interrupted-restore.ts';
+import { readCopy } from '../copy/restore/restore-once.ts';
+import { ownRestoreStatus } from '../copy/restore/interrupted-restore.ts';
 import { runDiscardCommand } from '../copy/partial-copy.ts';
 import { recordAttempt } from '../copy/abandoned.ts';
 import { keepPartialAsPlaceholder } from '../copy/placeholder.ts';

@@ -9,7 +9,7 @@ import {
   rethrowUnlessStepFailed,
 } from '../../util/errors.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { prestartChecks } from '../../observe/check-timeouts.ts';
+import { prestartChecks } from '../../observe/checks/check-timeouts.ts';
 import { ensureBackupPossible } from '../backup/before-stop.ts';
 import { assertBackupSlotFree, isBackupBusyError } from '../backup/backup-queue.ts';
 import { createBackup } from '../backup/vzdump.ts';
@@ -19,8 +19,8 @@ import { assertSameGuest } from '../operation/current-copy.ts';
 import { waitUntilVmIdle } from './busy-vm.ts';
 import { unretire } from './retire.ts';
 import { runTask } from '../operation/task.ts';
-import { gatedStart, stopGate } from '../copy/start-gate.ts';
-import { probeOnce } from '../copy/verify.ts';
+import { gatedStart, stopGate } from '../copy/start/start-gate.ts';
+import { probeOnce } from '../copy/start/verify.ts';
 import { anyServiceResponse } from '../../decide/health/responses.ts';
 import { fullStorageText } from '../../decide/health/stalled-vm.ts';
 import { blockOlderCopies } from './unreachable-copies.ts';

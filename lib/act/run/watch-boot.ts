@@ -11,7 +11,7 @@ import { apiResponds } from '../../model/cluster/node-online.ts';
 import { ONBOOT_DELAY_SECONDS } from '../../model/cluster/onboot-delay.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
-import { pingNode } from '../../observe/node-ping.ts';
+import { pingNode } from '../../observe/nodes/node-ping.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { listed } from '../../util/text.ts';

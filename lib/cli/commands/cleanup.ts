@@ -12,7 +12,7 @@ import { cleanupRows, cleanupText } from '../../tell/views/cleanup.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import type { CommonArgs } from '../directories.ts';
 import { recordedArchives } from '../../model/copies/kept-archive.ts';
-import { nodesWithStorage } from '../../observe/backups.ts';
+import { nodesWithStorage } from '../../observe/backups/backups.ts';
 
 interface CleanupArgs extends CommonArgs {
   readonly dryRun: boolean;

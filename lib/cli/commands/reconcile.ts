@@ -9,7 +9,7 @@ import { openSession } from '../session.ts';
 import { EXIT, type ExitCode } from '../../util/errors.ts';
 import { pauseLines } from '../../tell/views/brakes.ts';
 import { observe } from '../../observe/observe.ts';
-import { readOldDisks } from '../../observe/old-disks.ts';
+import { readOldDisks } from '../../observe/cluster/old-disks.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { diskLines } from '../../tell/views/old-disks.ts';
 import { oneLine } from '../../util/text.ts';

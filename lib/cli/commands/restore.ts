@@ -1,6 +1,6 @@
 /** `proxwarden restore`: restores a backup to a node on request. */
-import { restoreManually } from '../../act/copy/manual-restore.ts';
-import { planRestore } from '../../act/copy/plan-manual-restore.ts';
+import { restoreManually } from '../../act/copy/restore/manual-restore.ts';
+import { planRestore } from '../../act/copy/restore/plan-manual-restore.ts';
 import { printOut } from '../terminal/print.ts';
 import type { Invocation } from '../command.ts';
 import { requireGuest, openSession } from '../session.ts';

@@ -9,7 +9,7 @@ import { protectionChanges } from '../../inventory/changes.ts';
 import { loadInventory } from '../../inventory/load.ts';
 import { programDigests } from '../../inventory/program-digests.ts';
 import { inventoryJsonSchema } from '../../inventory/schema/file.ts';
-import { readInventoryVersion } from '../../inventory/git-version.ts';
+import { readInventoryVersion } from '../../inventory/read/git-version.ts';
 import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
 import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../model/inventory/status-only-check.ts';
 import { stateLocation } from '../../state/directory/location.ts';

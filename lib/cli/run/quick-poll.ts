@@ -6,7 +6,7 @@ import type { RunResult } from '../../act/check-and-failover.ts';
 import { guestsIfAllHealthy } from '../../decide/health/next-poll.ts';
 import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
 import type { Runtime } from '../../model/runtime.ts';
-import { allChecksPassQuickly } from '../../observe/quick-poll.ts';
+import { allChecksPassQuickly } from '../../observe/checks/quick-poll.ts';
 import { QUICK_POLL_WINDOW_MS, recordQuickPoll } from '../../state/last-poll.ts';
 import type { RepeatSchedule, IterationResult } from './repeat.ts';
 

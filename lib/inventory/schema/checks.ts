@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { joinHostPort, parseHost, parseHostPort, parseHttpUrl } from '../addresses.ts';
 import { count, duration, httpUrl, refuse, issueMessage, strict } from './fields.ts';
-import { serverTls, tlsForUrl } from '../tls.ts';
+import { serverTls, tlsForUrl } from './tls.ts';
 import type { ProbeSpec } from '../../model/inventory/probe.ts';
 
 const DEFAULT_TIMEOUT_MS = 3000;

@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { agent } from './fence-agent.ts';
 import { shelly, tasmota } from './fence-plugs.ts';
 import * as f from './fields.ts';
-import { tls } from '../tls.ts';
+import { tls } from './tls.ts';
 import type { FenceConfig, SwitchConfig } from '../../model/inventory/fence.ts';
 
 const MANUAL_VALID_MS = 1_800_000;

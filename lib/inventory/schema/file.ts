@@ -8,7 +8,7 @@ import { canary } from './checks.ts';
 import { fence } from './fence.ts';
 import * as f from './fields.ts';
 import { bridges, shell } from './restore.ts';
-import { tls } from '../tls.ts';
+import { tls } from './tls.ts';
 import { heartbeat, notify } from './notify.ts';
 import { hooks, defaults, guest } from './guest.ts';
 

@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { hook } from './checks.ts';
 import * as f from './fields.ts';
-import { serverTls, tlsForUrl } from '../tls.ts';
+import { serverTls, tlsForUrl } from './tls.ts';
 import type { NotifyTarget, NotifyChannel, Topic } from '../../model/inventory/notify.ts';
 import type { UrlRef } from '../../model/inventory/references.ts';
 

@@ -1,5 +1,5 @@
 import { swapBytesOf } from '../guests/hardware.ts';
-import { machinesOf } from '../guests/machine-types.ts';
+import { machinesOf } from '../guests/vm/machine-types.ts';
 import { nodeUsage } from '../guests/view.ts';
 import { shutdownNode } from '../cluster/power.ts';
 import type { Call, Route } from './route.ts';

@@ -1,4 +1,4 @@
-import type { Caller } from './auth.ts';
+import type { Caller } from './access/auth.ts';
 import type { Params } from './params.ts';
 import type { World } from '../world.ts';
 

@@ -1,4 +1,4 @@
-import type { Caller } from './auth.ts';
+import type { Caller } from './access/auth.ts';
 import { Listing, denied, parameterError } from './http.ts';
 import { splitList } from './params.ts';
 import type { Call, Route } from './route.ts';

@@ -2,7 +2,7 @@ import { macIn, netKeys, parseProperties } from './config.ts';
 import type { GuestConfig } from './config.ts';
 import type { Kind } from './kind.ts';
 import type { Disk } from '../storage/storage.ts';
-import type { Ended } from './programs.ts';
+import type { Ended } from './vm/programs.ts';
 
 /**
  * A running copy of a guest. It depends on its node and its disk, not on its config, which can be moved away while the

@@ -7,7 +7,7 @@ import { TaskFailure } from '../tasks.ts';
 import { guestsOf, type ServiceSpec } from '../spec.ts';
 import type { RunningCopy } from '../types.ts';
 import { Starts } from './starts.ts';
-import { bootDisk, volumeIn } from './vm-disks.ts';
+import { bootDisk, volumeIn } from './vm/vm-disks.ts';
 import type { World } from '../world.ts';
 import { type LabCopy, linkOf, identityOf } from './copy.ts';
 

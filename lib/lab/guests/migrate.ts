@@ -9,9 +9,9 @@ import type { World } from '../world.ts';
 import type { LabCopy } from './copy.ts';
 import { KINDS, type Kind } from './kind.ts';
 import { spawnStart } from './power.ts';
-import { mountsOf } from './restore-disks.ts';
-import { containers } from './run-ct.ts';
-import { drivesOf, volumeIn } from './vm-disks.ts';
+import { mountsOf } from './container/restore-disks.ts';
+import { containers } from './container/run-ct.ts';
+import { drivesOf, volumeIn } from './vm/vm-disks.ts';
 
 /** In milliseconds. */
 const TIMES = { transfer: 10_000, cleanup: 3_000, incomingStart: 2_000 } as const;

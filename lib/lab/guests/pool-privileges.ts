@@ -1,5 +1,5 @@
 /** Privileges for a guest that is created in a pool. */
-import type { Caller } from '../api/auth.ts';
+import type { Caller } from '../api/access/auth.ts';
 import { ApiError } from '../api/http.ts';
 import type { Params } from '../api/params.ts';
 import type { World } from '../world.ts';

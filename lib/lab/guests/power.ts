@@ -2,8 +2,8 @@
 import type { Task, Worker } from '../tasks.ts';
 import type { World } from '../world.ts';
 import { KINDS, type Kind } from './kind.ts';
-import { containers } from './run-ct.ts';
-import { vms } from './run-vm.ts';
+import { containers } from './container/run-ct.ts';
+import { vms } from './vm/run-vm.ts';
 import type { ShutdownTimeout, Place, PowerDriver, Stop } from './power-driver.ts';
 
 const RUNNERS: Readonly<Record<Kind, PowerDriver>> = { lxc: containers, qemu: vms };

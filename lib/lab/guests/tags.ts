@@ -1,4 +1,4 @@
-import type { Caller } from '../api/auth.ts';
+import type { Caller } from '../api/access/auth.ts';
 import { denied } from '../api/http.ts';
 import { splitList } from '../api/params.ts';
 import type { World } from '../world.ts';

@@ -2,7 +2,7 @@ import { cpusOf } from './hardware.ts';
 import { parseConfig, parseProperties, sizeMiB } from './config.ts';
 import { KINDS, nameOf } from './kind.ts';
 import { loadFigures } from './load.ts';
-import { bootDisk } from './vm-disks.ts';
+import { bootDisk } from './vm/vm-disks.ts';
 import { crmState } from '../cluster/ha-service.ts';
 import { majorOf } from '../release.ts';
 import type { World } from '../world.ts';

@@ -1,6 +1,6 @@
 import { parseConfig, parseProperties } from '../guests/config.ts';
 import type { Kind } from '../guests/kind.ts';
-import { disksOf, volumeIn } from '../guests/vm-disks.ts';
+import { disksOf, volumeIn } from '../guests/vm/vm-disks.ts';
 
 /**
  * A guest's config as stored in its archive: without the lock and snapshots and, for a VM, without unused disks and

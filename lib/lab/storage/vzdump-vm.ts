@@ -1,10 +1,10 @@
 /** Backs up one VM. QEMU copies the disks, so a QEMU process must always be running. Measured on 9.2. */
 import { isPbs } from './types.ts';
 import { archiveVolid } from './names.ts';
-import { hasAgent } from '../guests/view-vm.ts';
-import { demandStartable } from '../guests/run-vm.ts';
+import { hasAgent } from '../guests/vm/view-vm.ts';
+import { demandStartable } from '../guests/vm/run-vm.ts';
 import { nameOf } from '../guests/kind.ts';
-import { disksOf, drivesOf, isCloudInit, isFirmware, volumeIn } from '../guests/vm-disks.ts';
+import { disksOf, drivesOf, isCloudInit, isFirmware, volumeIn } from '../guests/vm/vm-disks.ts';
 import { parseProperties } from '../guests/config.ts';
 import { TaskAborted } from '../tasks.ts';
 import type { Worker } from '../tasks.ts';

@@ -2,7 +2,7 @@ import { isPbs } from './types.ts';
 import { logStamp } from './names.ts';
 import { TaskAborted, TaskFailure } from '../tasks.ts';
 import type { Task, Worker } from '../tasks.ts';
-import type { Caller } from '../api/auth.ts';
+import type { Caller } from '../api/access/auth.ts';
 import type { StorageSpec } from '../spec.ts';
 import { backUpLxc } from './vzdump-ct.ts';
 import { backUpVm } from './vzdump-vm.ts';

@@ -7,7 +7,7 @@ import type { ProtectedGuest } from './inventory.ts';
 
 /** The distance between derived vmids, so that a vmid modulo this is that of the original. */
 export const POOL_STEP = 1_000_000;
-/** Every tenth step is skipped: those are the vmids of other clusters' copies (inventory/vmids.ts). */
+/** Every tenth step is skipped: those are the vmids of other clusters' copies (inventory/resolve/vmids.ts). */
 const REMOTE_STEP_INTERVAL = 10;
 const LAST_STEP = 998;
 const DERIVED_VMID_COUNT = LAST_STEP - Math.floor(LAST_STEP / REMOTE_STEP_INTERVAL);

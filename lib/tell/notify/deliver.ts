@@ -1,7 +1,7 @@
 /** Sends one message to one target. */
 import { withDeadline } from '../../util/clock.ts';
 import { FailedError, messageOf } from '../../util/errors.ts';
-import { whyUnsafeToRun } from '../../inventory/programs.ts';
+import { whyUnsafeToRun } from '../../inventory/resolve/programs.ts';
 import { readSecret } from '../../inventory/secrets.ts';
 import type { SecretRef, Tls } from '../../model/inventory/references.ts';
 import type { NotifyTarget, NotifyChannel } from '../../model/inventory/notify.ts';

@@ -28,7 +28,7 @@ export interface Network extends Topology {
 }
 
 const LATENCY_MS = 3;
-/** The pause between two attempts, as in lib/observe/probe.ts. */
+/** The pause between two attempts, as in lib/observe/checks/probe.ts. */
 const PAUSE_MS = 200;
 
 export async function probeLab(
@@ -156,7 +156,7 @@ function addressOf(spec: ProbeSpec): [string, number] {
     }
     case 'agent':
     case 'runs':
-      // Only the API answers (lib/observe/guest-probes.ts).
+      // Only the API answers (lib/observe/checks/guest-probes.ts).
       return ['', 0];
     case 'exec':
       throw new Error('scenarios have no exec checks');

@@ -7,7 +7,7 @@ import { stateDir, type CommonArgs } from '../../../cli/directories.ts';
 import { selectGuests, openInventory } from '../../../cli/session.ts';
 import { EXIT, FailedError, type ExitCode } from '../../../util/errors.ts';
 import { loadInventory } from '../../../inventory/load.ts';
-import { readInventoryVersion } from '../../../inventory/git-version.ts';
+import { readInventoryVersion } from '../../../inventory/read/git-version.ts';
 import { auditChanges, auditChangesMarkdown, auditChangesText } from '../tell/audit/changes.ts';
 import { auditOf, bootRisks, staysDown, rpoAdvice } from '../tell/audit/model.ts';
 import { auditMarkdown, auditText } from '../tell/audit/text.ts';

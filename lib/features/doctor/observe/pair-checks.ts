@@ -4,7 +4,7 @@ import { apiResponds } from '../../../model/cluster/node-online.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';
 import type { State } from '../../../model/state/state.ts';
 import type { ObserveInput } from '../../../observe/input.ts';
-import { checkPairMember } from '../../../observe/pair.ts';
+import { checkPairMember } from '../../../observe/nodes/pair.ts';
 
 /** Returns the state as the next daily check would leave it. */
 export async function withFreshPairChecks(input: ObserveInput, { clusters }: Observation): Promise<State> {

@@ -8,7 +8,7 @@ import type { GuestDetail } from '../../../model/cluster/observation.ts';
 import type { StepRecord } from '../../../model/operation.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import { recordDrillResult } from '../../../state/drill-results.ts';
-import { readCopy, type AttemptCopy } from '../../../act/copy/restore-once.ts';
+import { readCopy, type AttemptCopy } from '../../../act/copy/restore/restore-once.ts';
 import { mayBeBackupLock } from '../../../model/cluster/backup-lock.ts';
 import { removeBackupLock } from '../../../act/original/backup-lock.ts';
 import { cleanUpInterrupted, type CleanupScope } from './interrupted-operations.ts';

@@ -24,7 +24,7 @@ import { progressOf } from '../../../act/operation/progress.ts';
 import { failoverUnderWay } from '../../../act/operation/running.ts';
 import { runStep, type OperationContext, type Step } from '../../../act/operation/steps.ts';
 import { waitForDrillChecks, DrillFailedError, type DrillCheckResult } from './wait-for-checks.ts';
-import { MIN_UPTIME_MS } from '../../../act/copy/verify.ts';
+import { MIN_UPTIME_MS } from '../../../act/copy/start/verify.ts';
 import { yieldingToFailover } from '../../../act/operation/yield-to-failover.ts';
 import { cleanUpDrill, endDrill } from './cleanup.ts';
 import { restoreTestCopy, startTestCopy } from './test-copy.ts';

@@ -16,7 +16,7 @@ import type { Observation } from '../../../model/cluster/observation.ts';
 import type { BackupView } from '../../../model/cluster/storage.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
 import { busyGuests, reservationsOfOthers, refuseBusy } from '../../../act/operation/running.ts';
-import type { AttemptCopy } from '../../../act/copy/restore-once.ts';
+import type { AttemptCopy } from '../../../act/copy/restore/restore-once.ts';
 import { findCurrentCopy, refuseOutdated, usableBackup } from '../../../act/operation/current-copy.ts';
 import { observeGuestFresh } from '../../../act/operation/observe-fresh.ts';
 import { originOf, planBridges } from '../../../decide/target/bridges.ts';

@@ -7,7 +7,7 @@ import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import type { StepRecord } from '../../../model/operation.ts';
 import { withTestStart } from '../../../model/copies/standby.ts';
 import { startedSinceRestore } from '../../../pve/replies/guest.ts';
-import { readCopy, type AttemptCopy } from '../../../act/copy/restore-once.ts';
+import { readCopy, type AttemptCopy } from '../../../act/copy/restore/restore-once.ts';
 import { setConfig } from '../../../act/operation/read-back.ts';
 import { quorateApi, type OperationContext } from '../../../act/operation/steps.ts';
 import { adoptTask, runTask } from '../../../act/operation/task.ts';

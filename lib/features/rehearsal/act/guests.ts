@@ -10,7 +10,7 @@ import {
 import type { StepRecord } from '../../../model/operation.ts';
 import { labelWithName, type RunningGuest } from '../../../model/rehearsal.ts';
 import type { PveApi } from '../../../pve/api.ts';
-import { gatedStart } from '../../../act/copy/start-gate.ts';
+import { gatedStart } from '../../../act/copy/start/start-gate.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../../../act/operation/steps.ts';
 import { runTask } from '../../../act/operation/task.ts';
 import { rehearsalDataOf } from '../../../act/operation/journals.ts';

@@ -18,7 +18,7 @@ import {
 } from '../install/managed-files.ts';
 import { awaitFirstPoll } from '../install/first-poll.ts';
 import { secretLocations } from '../install/secrets.ts';
-import { allowedPrograms } from '../../../inventory/programs.ts';
+import { allowedPrograms } from '../../../inventory/resolve/programs.ts';
 import { checkedShell, uncheckedShell } from '../install/run.ts';
 import { isSystemdRunning, TIMER_UNIT } from '../install/systemd.ts';
 import { installWrapper } from '../install/wrapper.ts';

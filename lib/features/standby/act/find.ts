@@ -7,7 +7,7 @@ import { isDrillVmid } from '../../../model/copies/drill.ts';
 import { volumeBytes } from '../../../model/cluster/guest-config.ts';
 import type { ObservedStandby } from '../../../model/copies/standby.ts';
 import { roleOf } from '../../../model/copies/guest-role.ts';
-import { CONCURRENCY } from '../../../observe/view.ts';
+import { CONCURRENCY } from '../../../observe/cluster/view.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import { updateStandbys, readStandbys, type KnownStandby } from '../../../state/standbys.ts';
 import type { ActContext } from '../../../act/operation/context.ts';

@@ -11,7 +11,7 @@ import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import type { BackupView } from '../../../model/cluster/storage.ts';
 import { roleInView } from '../../../model/copies/guest-role.ts';
-import { listBackupsViaNodes, nodesWithStorage } from '../../../observe/backups.ts';
+import { listBackupsViaNodes, nodesWithStorage } from '../../../observe/backups/backups.ts';
 import { updateStandbys, readStandbys } from '../../../state/standbys.ts';
 import { directoryFlags } from '../../../cli/directories.ts';
 import type { Session } from '../../../cli/session.ts';

@@ -7,7 +7,7 @@ import { homedir } from 'node:os';
 import { isAbsolute, resolve } from 'node:path';
 import { InputError } from '../../../../util/errors.ts';
 import { secretRef } from '../../../../inventory/schema/fields.ts';
-import { resolveInside } from '../../../../inventory/programs.ts';
+import { resolveInside } from '../../../../inventory/resolve/programs.ts';
 import { readSecret } from '../../../../inventory/secrets.ts';
 import { isToken } from '../../../../pve/http/login.ts';
 import { registerSecret } from '../../../../util/redact.ts';

@@ -1,0 +1,161 @@
+/**
+ * Restores a backup manually. Without `start`, the result is a stopped, unmanaged guest with no lineage line. With
+ * `start`, it is the next copy, which starts only if rule 1 is already satisfied: nothing is stopped, fenced or retired
+ * here.
+ */
+import { guestLabel, storedKind } from '../../../model/cluster/guest-kind.ts';
+import type { GuestKind } from '../../../model/cluster/guest-kind.ts';
+import { composeDescription } from '../../../model/copies/lineage.ts';
+import type { BackupView } from '../../../model/cluster/storage.ts';
+import type { FailoverAction, Copy } from '../../../model/decision.ts';
+import { FailedError, messageOf, rethrowIfResumable } from '../../../util/errors.ts';
+import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
+import { restoreWithRetry } from '../../backup/restore-with-retry.ts';
+import { verifyCopy } from '../start/verify.ts';
+import { beginManualOperation, endManualOperation, leaveToNextRun } from '../../operation/manual-operation.ts';
+import type { ActContext } from '../../operation/context.ts';
+import type { AttemptCopy } from './restore-once.ts';
+import { setOnboot } from '../final-steps.ts';
+import { restoreCopy } from './restore.ts';
+import { removeUnstarted } from '../remove.ts';
+import { startCopy } from '../start/start.ts';
+import { quorateApi, runStep, type OperationContext, type Step } from '../../operation/steps.ts';
+import { buildRestoreCall } from './restore-call.ts';
+import { runTask } from '../../operation/task.ts';
+
+export interface ManualRestoreRequest {
+  readonly guest: ProtectedGuest;
+  readonly backup: BackupView;
+  readonly to: Target;
+  readonly vmid: number;
+  readonly type?: GuestKind | undefined;
+  /** The copy that the new one supersedes when it starts; null: restore without starting. */
+  readonly startAfter: Copy | null;
+  /** The epoch of the copy if it is started, above that of `startAfter`; else 0. */
+  readonly epoch: number;
+  /** The node of `startAfter` responds. If it does not, its return cancels the start. */
+  readonly sourceAlive: boolean;
+  /** The onboot of the copy if it is started; null or undefined: that in the backup. */
+  readonly onboot?: boolean | null;
+}
+
+/** Restores, and starts if requested. Throws the failing step's error, after deleting a copy that was not started. */
+export async function restoreManually(context: ActContext, request: ManualRestoreRequest): Promise<string> {
+  const { guest, backup, to, vmid, startAfter, epoch, sourceAlive, onboot = null } = request;
+  const { runtime, state } = context;
+  const copy: AttemptCopy = { ...to, vmid, ...storedKind(backup), epoch };
+  const action: FailoverAction | null =
+    startAfter === null
+      ? null
+      : {
+          container: guest.name,
+          mode: 'by-hand',
+          from: startAfter,
+          target: to,
+          alternatives: [],
+          vmid,
+          epoch,
+          volid: backup.volid,
+          backupAt: backup.at,
+          sourceAlive,
+          fence: [],
+          retire: 'nothing-to-do',
+        };
+  const steps: Step[] =
+    action === null
+      ? [
+          {
+            name: 'restore',
+            run: (c, r) =>
+              restoreWithRetry(c, r, { cluster: to.cluster, volid: backup.volid }, () =>
+                plainRestore(c, r, request),
+              ),
+          },
+        ]
+      : [
+          { name: 'restore', run: (c, r) => restoreCopy(c, r, copy, action) },
+          { name: 'start', run: (c, r) => startCopy(c, r, copy, action) },
+          { name: 'verify', run: (c, r) => verifyCopy(c, r, copy) },
+          { name: 'onboot', run: (c) => setOnboot(c, copy) },
+        ];
+  const own = beginManualOperation(
+    context,
+    guest,
+    {
+      kind: 'restore',
+      reason: 'manual restore',
+      action,
+      data: { target: to, volid: backup.volid, backupAt: backup.at, backupSize: backup.size, onboot },
+    },
+    {
+      what: `restore ${backup.volid} on ${to.node} as ${guestLabel(request)}`,
+      steps: steps.map((s) => s.name),
+    },
+  );
+  try {
+    for (const step of steps) await runStep(own, step);
+  } catch (error) {
+    // A running restore is not stopped, because what that would leave behind has not been measured.
+    if (context.signal?.aborted === true) leaveToNextRun(own);
+    rethrowIfResumable(error, context.signal);
+    if (action !== null && !own.op.data.startAsked)
+      await runStep(own, { name: 'undo: copy', run: (c, r) => removeUnstarted(c, r, copy) });
+    endManualOperation(own, 'failed', messageOf(error));
+    throw error;
+  }
+  const text = `${backup.volid} restored on ${to.node} as ${guestLabel(request)}${action === null ? ', stopped' : ', started and verified'}`;
+  if (action !== null)
+    await state.update((s) => {
+      const record = s.containers[guest.name];
+      if (record !== undefined)
+        s.containers[guest.name] = {
+          ...record,
+          current: {
+            ...copy,
+            phase: 'live',
+            since: runtime.clock.now(),
+            operation: own.op.id,
+            source: backup.volid,
+          },
+          failures: 0,
+          lastFailoverAt: runtime.clock.now(),
+          identity:
+            record.identity === null ? null : { ...record.identity, cluster: copy.cluster, vmid, readAt: 0 },
+        };
+    });
+  endManualOperation(own, 'done', text);
+  return text;
+}
+
+async function plainRestore(
+  context: OperationContext,
+  record: Parameters<Step['run']>[1],
+  { backup, to, vmid, type }: ManualRestoreRequest,
+): Promise<string> {
+  const { op, signal } = context;
+  const { archived } = backup;
+  if (archived === null) throw new FailedError(`the config in ${backup.volid} has not been read`);
+  const description = composeDescription({
+    sentence: `restored by hand from ${backup.volid} (${op.id}); it is not managed.`,
+    line: null,
+    previous: archived.description,
+  });
+  await runTask(context, record, {
+    ...to,
+    vmid,
+    type,
+    verb: 'restore',
+    work: { storage: backup.storage, bytes: backup.size },
+    ...(await buildRestoreCall(context, record, to, archived.config, {
+      vmid,
+      volid: backup.volid,
+      description,
+      tags: [],
+    })),
+  });
+  const api = await quorateApi(context, to.cluster);
+  const made = await api.guestDetail(to.node, vmid, { signal });
+  if (made.onboot)
+    throw new FailedError(`${guestLabel({ vmid, type })} on ${to.node} has onboot=1 after its restore`);
+  return `${guestLabel({ vmid, type })} is on ${to.node}, stopped, onboot=0`;
+}

@@ -1,0 +1,113 @@
+/**
+ * Runs `pct restore` as root on the target, for configs that a token cannot restore. The result is an ordinary task of
+ * root@pam, which is found in the node's task list and awaited through the API like any other. PVE's refusal of a vmid
+ * that is in use still serves as the mutex.
+ */
+import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
+import { PveError } from '../../../util/errors.ts';
+import type { PveApi, RestoreRequest } from '../../../pve/api.ts';
+import { plainText } from '../../../util/text.ts';
+import type { OperationContext } from '../../operation/steps.ts';
+import { resolveNodeAddress, shellOf } from '../../operation/shell.ts';
+
+/** The user to whom a root shell's tasks belong. */
+export const ROOT_USER = 'root@pam';
+/** The task is listed by then, since pct forks its worker within a second or two. */
+const TASK_LISTED_WITHIN_MS = 15_000;
+const POLL_INTERVAL_MS = 500;
+
+export interface PctRestore {
+  readonly cluster: string;
+  readonly node: string;
+  readonly request: RestoreRequest;
+  readonly config: ArchivedConfig;
+}
+
+/** The command's arguments. As through the API, there is no `--unique` and no `--start`. */
+export function pctArguments({
+  vmid,
+  volid,
+  storage,
+  description,
+  tags,
+  mounts,
+  nets,
+  force = false,
+}: RestoreRequest): string[] {
+  return [
+    'restore',
+    String(vmid),
+    volid,
+    ...(storage === undefined ? [] : ['--storage', storage]),
+    '--onboot',
+    '0',
+    ...(force ? ['--force', '1'] : []),
+    '--description',
+    description,
+    ...(tags === null ? [] : ['--tags', tags.join(';')]),
+    ...Object.entries({ ...mounts, ...nets }).flatMap(([key, value]) => [`--${key}`, value]),
+  ];
+}
+
+/**
+ * Starts the restore and returns its task's UPID. `before`: the tasks that already existed. Throws PveError: `refused`
+ * with pct's error message, `not-sent` if the node is unreachable or untrusted, `unknown` if the restore may be
+ * running.
+ */
+export async function restoreByPct(
+  context: OperationContext,
+  { cluster, node, request, config }: PctRestore,
+  api: PveApi,
+  before: readonly string[],
+): Promise<string> {
+  const { runtime, signal } = context;
+  const shell = shellOf(context, cluster, 'restoreVia: shell');
+  const { vmid } = request;
+  const paths = config.mounts.flatMap(({ kind, source }) => (kind === 'volume' ? [] : [source]));
+  const result = await runtime.shell({
+    shell,
+    node,
+    host: await resolveNodeAddress(api, node, signal),
+    order: { kind: 'pct', args: pctArguments(request), paths },
+    signal,
+  });
+  if (result.kind === 'not-sent' || result.kind === 'unknown')
+    throw new PveError(`pct restore of ${guestLabel(request)} on ${node}: ${result.why}`, {
+      outcome: result.kind,
+      hint: result.hint,
+    });
+  const refused = result.kind === 'ended' && result.exitCode !== 0;
+  const until = runtime.clock.now() + (refused ? 0 : TASK_LISTED_WITHIN_MS);
+  for (;;) {
+    const listed = await api.tasks(node, { vmid, since: 0, type: 'vzrestore' }, { signal });
+    const [mine] = listed
+      .filter((task) => task.user === ROOT_USER && !before.includes(task.upid))
+      .toSorted((a, b) => a.startedAt - b.startedAt);
+    if (mine !== undefined) return mine.upid;
+    if (runtime.clock.now() >= until) break;
+    await runtime.clock.sleep(POLL_INTERVAL_MS, signal);
+  }
+  if (refused)
+    throw new PveError(
+      `pct restore of ${guestLabel(request)} on ${node}: ${pctErrorText(result.output, result.exitCode)}`,
+      {
+        outcome: 'refused',
+      },
+    );
+  throw new PveError(
+    `pct restore of ${guestLabel(request)} on ${node} was started, but the node lists no task for it`,
+    {
+      outcome: 'unknown',
+      hint: 'grant the token Sys.Audit on /, which it needs to see tasks of root@pam',
+    },
+  );
+}
+
+/** pct's error message, without the usage text that it appends after an invalid call. */
+function pctErrorText(output: string, exitCode: number): string {
+  const lines = output
+    .split('\n')
+    .filter((line) => line.trim() !== '' && !line.startsWith('pct restore <vmid>'));
+  return plainText(lines.slice(-5).join(' '), 600) || `exit ${exitCode}`;
+}

@@ -1,0 +1,167 @@
+/** Plans a manual restore from a fresh observation. */
+import { dataLossMs } from '../../../decide/backups/choose.ts';
+import { refusalBeforeRestore } from '../../../decide/proof/before-restore.ts';
+import { apiResponds } from '../../../model/cluster/node-online.ts';
+import { guestLabel, storedKind } from '../../../model/cluster/guest-kind.ts';
+import { detailOfCopy } from '../../../model/cluster/guest-lookup.ts';
+import { parseTarget } from '../../../decide/copies/clusters-and-vmids.ts';
+import type { Copies } from '../../../decide/copies/find-copies.ts';
+import { nextEpoch, vmidInOtherCluster, vmidsOutside } from '../../../decide/copies/next-copy.ts';
+import { placeManualRestore, type ManualPlacement } from '../../../decide/target/manual-restore.ts';
+import { BlockedError, FailedError, InputError } from '../../../util/errors.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import type { Observation } from '../../../model/cluster/observation.ts';
+import type { Copy } from '../../../model/decision.ts';
+import { vmidOfEpoch } from '../../../model/inventory/vmid-pool.ts';
+import type { ActContext } from '../../operation/context.ts';
+import { reservationsOfOthers } from '../../operation/running.ts';
+import type { ManualRestoreRequest } from './manual-restore.ts';
+import { addOnbootOff } from '../onboot-by-shell.ts';
+import { findCurrentCopy, refuseOutdated, usableBackup } from '../../operation/current-copy.ts';
+import { observeGuestFresh } from '../../operation/observe-fresh.ts';
+import { newestOnboot } from '../../../decide/backups/onboot.ts';
+import { shellWord } from '../../../util/text.ts';
+
+/** The options as given on the command line. */
+export interface RestoreOptions {
+  /** `NODE` or `CLUSTER/NODE`; undefined: the first node in the guest's list that can take it. */
+  readonly to?: string | undefined;
+  readonly vmid?: number | undefined;
+  /** A volid; undefined: the newest usable one. */
+  readonly backup?: string | undefined;
+  /** Restores the next copy, which takes over the service. */
+  readonly start: boolean;
+}
+
+export type RestorePlan = ManualRestoreRequest & Pick<ManualPlacement, 'losses'>;
+
+/** Throws InputError, InconclusiveError, FailedError or BlockedError with the obstacle. */
+export async function planRestore(
+  context: ActContext,
+  guest: ProtectedGuest,
+  options: RestoreOptions,
+): Promise<RestorePlan> {
+  const { name } = guest;
+  const { start } = options;
+  if (options.vmid !== undefined && !isVmid(options.vmid))
+    throw new InputError('--vmid must be an integer from 100 to 999999999');
+  const observation = await observeGuestFresh(context, guest, { requestedBackup: options.backup });
+  const seen = findCurrentCopy(context, guest, observation);
+  const { current } = seen;
+  refuseOutdated(guest, observation, current);
+  if (start) assertMayStart(guest, seen, current, observation);
+  else if (options.vmid === undefined)
+    throw new InputError(
+      'specify --vmid N to restore a stopped copy, or --start to restore and start the next copy',
+    );
+  const state = context.state.read();
+  const outside = vmidsOutside(guest, observation, state, [current, ...seen.superseded]);
+  const epoch = nextEpoch(guest, observation.clusters[guest.cluster], current.epoch, outside(guest.cluster));
+  const nextIn = (cluster: string): number | null =>
+    cluster === guest.cluster
+      ? vmidOfEpoch(guest, epoch)
+      : vmidInOtherCluster(guest, cluster, observation.clusters[cluster]?.guests ?? [], outside(cluster));
+  const vmidIn = (cluster: string): number | null => (start ? nextIn(cluster) : (options.vmid ?? null));
+  const chosen = usableBackup(context, { guest, current, observation, named: options.backup });
+  const config = chosen.archived?.config ?? null;
+  const place = placeManualRestore(
+    {
+      guest,
+      current,
+      observation,
+      backup: chosen,
+      memory: config?.memory ?? null,
+      config,
+      vmidIn,
+      ...reservationsOfOthers(context, { guest, observation }),
+      only: options.to === undefined ? undefined : parseTarget(guest, options.to),
+    },
+    start,
+  );
+  const { to, bars, losses } = place;
+  if (to === null || bars.length > 0)
+    throw new BlockedError(`cannot restore ${name}: ${bars.map((bar) => bar.what).join('; ')}`, {
+      hint: bars.find((bar) => bar.fix !== null)?.fix ?? undefined,
+    });
+  const vmid = vmidIn(to.cluster);
+  if (vmid === null) throw new FailedError(`${name} has no free vmid in cluster ${to.cluster}`);
+  if (options.vmid !== undefined && vmid !== options.vmid)
+    throw new InputError(`the next copy of ${name} is ${guestLabel({ ...current, vmid })}; omit --vmid`);
+  const sourceAlive = apiResponds(observation.clusters[current.cluster], current.node);
+  const plan = {
+    guest: place.guest,
+    backup: chosen,
+    to,
+    vmid,
+    startAfter: start ? current : null,
+    epoch: start ? epoch : 0,
+    sourceAlive,
+    // An operator had to set onboot=0 on a reachable original for this command, so that value says nothing.
+    onboot: start && !sourceAlive ? newestOnboot(guest, current, observation, state.containers[name]) : null,
+    losses,
+  };
+  if (start) await assertCouldStart(context, plan, current, options);
+  return plan;
+}
+
+/**
+ * Evaluates the start gate before the restore, which may take hours. Observes again, because the gate needs fresh
+ * reads.
+ */
+async function assertCouldStart(
+  context: ActContext,
+  { guest, backup, to, vmid, epoch }: RestorePlan,
+  from: Copy,
+  options: RestoreOptions,
+): Promise<void> {
+  const observeOptions = { neighbours: true, backups: false, suspects: [from] };
+  const observation = await observeGuestFresh(context, guest, observeOptions);
+  await addOnbootOff(context, guest, observation, from);
+  const now = context.runtime.clock.now();
+  const hours = Math.max(1, Math.ceil(dataLossMs(backup, { now }) / 3_600_000) + 1);
+  const refusal = refusalBeforeRestore(
+    {
+      guest,
+      copy: { ...to, vmid, ...storedKind(backup), epoch },
+      from,
+      inventory: context.inventory,
+      observation,
+      now,
+      state: context.state.read(),
+    },
+    options.backup === undefined ? '' : ` --backup ${shellWord(backup.volid)} --accept-data-loss ${hours}h`,
+  );
+  if (refusal !== null)
+    throw new BlockedError(
+      `${guest.name} was not restored because the copy would not be allowed to start: ${refusal.reasons.join('; ')}`,
+      { hint: refusal.fix },
+    );
+}
+
+/** The obstacles that are known before a backup and a target are chosen. */
+function assertMayStart(
+  { name, mode }: ProtectedGuest,
+  { problems, pending }: Copies,
+  current: Copy,
+  observation: Observation,
+): void {
+  if (problems.length > 0 || pending.length > 0)
+    throw new BlockedError(
+      `${name}: ${[...problems, ...pending.map((p) => `${guestLabel(p)} is an incomplete copy`)].join('; ')}`,
+    );
+  if (detailOfCopy(observation, current)?.status === 'running')
+    throw new BlockedError(
+      `${name}: ${guestLabel(current)} is running on ${current.node}, so a copy cannot be started`,
+      {
+        hint: `to move it, run \`proxwarden failover ${name} --planned\``,
+      },
+    );
+  if (mode !== 'protect')
+    throw new BlockedError(`${name} has mode: ${mode}, so ProxWarden never starts it`, {
+      hint: `set mode: protect, or run \`proxwarden restore ${name} --vmid N\` to restore it without starting it`,
+    });
+}
+
+function isVmid(vmid: number): boolean {
+  return Number.isInteger(vmid) && vmid >= 100 && vmid <= 999_999_999;
+}

@@ -1,0 +1,155 @@
+/**
+ * Enforces rule 1 at the moment of a start. Reads less than ten seconds old must prove that no other copy is running,
+ * that none of the guest's addresses responds, and that no original can start automatically later.
+ */
+import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import { MAX_READ_AGE_MS } from '../../../decide/proof/evidence.ts';
+import {
+  respondingProbes,
+  asIfStopped,
+  copyObjections,
+  hiddenClusterProblems,
+  startObjections,
+  rivalWaitMs,
+  startProblems,
+  type PlannedStart,
+  type StartInput,
+} from '../../../decide/proof/start.ts';
+import type { ProbeResult } from '../../../model/cluster/observation.ts';
+import type { Copy } from '../../../model/decision.ts';
+import { BlockedError, FailedError } from '../../../util/errors.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import type { PveApi } from '../../../pve/api.ts';
+import type { ActContext } from '../../operation/context.ts';
+import { observeGuestFresh } from '../../operation/observe-fresh.ts';
+import { addOnbootOff } from '../onboot-by-shell.ts';
+import type { OperationContext } from '../../operation/steps.ts';
+import { repeatFailedReads } from '../../operation/repeat-reads.ts';
+
+/** How often to check whether another host's copy is running or has been removed. */
+const POLL_INTERVAL_MS = 2_000;
+
+export interface StartGateInput extends Omit<PlannedStart, 'ranHere'> {
+  /**
+   * Set if the copy ran at this location until this operation stopped it. Called with any check that still gets a
+   * response from its address.
+   */
+  readonly putBack?: ((answering: ProbeResult) => void) | undefined;
+}
+
+/** No evidence forbids the start, but some is missing or stale. `ofCopy`: it concerns only the copy and its node. */
+export class MissingEvidenceError extends BlockedError {
+  readonly ofCopy: boolean;
+  constructor(message: string, ofCopy = false, hint?: string) {
+    super(message, { hint });
+    this.ofCopy = ofCopy;
+  }
+}
+
+/** The only objection to the start is an unreachable cluster that may contain a newer copy. */
+export class HiddenClusterError extends MissingEvidenceError {}
+
+/**
+ * Resolves to the time (epoch ms) until which these reads allow the start. Otherwise throws with all reasons:
+ * HiddenClusterError if all are unreachable clusters, MissingEvidenceError if a retry may help, FailedError if all
+ * concern the copy and its node, and BlockedError in any other case.
+ */
+export async function startGate(context: ActContext, input: StartGateInput): Promise<number> {
+  for (;;) {
+    const { waitMs, until } = await evaluateOnce(context, input);
+    if (waitMs === 0) return until;
+    await context.runtime.clock.sleep(Math.min(waitMs, POLL_INTERVAL_MS), context.signal);
+  }
+}
+
+/** Evaluates the gate once. `waitMs`: for how long another ProxWarden host may still start its own copy. */
+async function evaluateOnce(
+  context: ActContext,
+  input: StartGateInput,
+): Promise<{ readonly waitMs: number; readonly until: number }> {
+  const observation = await observeGuestFresh(context, input.guest, {
+    neighbours: true,
+    backups: false,
+    suspects: input.from === null ? [] : [input.from],
+  });
+  await addOnbootOff(context, input.guest, observation, input.from);
+  const start: StartInput = {
+    ...input,
+    ranHere: input.putBack !== undefined,
+    inventory: context.inventory,
+    observation,
+    now: context.runtime.clock.now(),
+    state: context.state.read(),
+  };
+  const against = startObjections(start);
+  if (against.length > 0) {
+    const text = `${input.guest.name}: refusing to start ${guestLabel(input.copy)} on ${input.copy.node}: ${against.map((objection) => objection.text).join('; ')}`;
+    const ofCopy = copyObjections(start).length === against.length;
+    if (hiddenClusterProblems(start).length === against.length) throw new HiddenClusterError(text);
+    if (against.every(({ lacksEvidence }) => lacksEvidence))
+      throw new MissingEvidenceError(text, ofCopy, against.find(({ next }) => next !== undefined)?.next);
+    throw ofCopy ? new FailedError(text) : new BlockedError(text);
+  }
+  const [other] = respondingProbes(start);
+  if (other !== undefined) input.putBack?.(other);
+  const oldest = Math.min(...Object.values(observation.clusters).map((view) => view.at));
+  return { waitMs: rivalWaitMs(start), until: oldest + MAX_READ_AGE_MS };
+}
+
+/**
+ * A copy's start as the `prepare` and `issue` of a task. The gate runs first, and again if its reads have become stale
+ * (a suspended host, a slow write, a change of endpoint). `sending` is called just before the POST.
+ */
+export function gatedStart(
+  context: OperationContext,
+  input: StartGateInput,
+): {
+  readonly prepare: (api: PveApi) => Promise<void>;
+  readonly issue: (api: PveApi, sending?: () => void) => Promise<string>;
+} {
+  const { op, operations, runtime, signal } = context;
+  const { node, vmid } = input.copy;
+  const prove = (): Promise<number> =>
+    repeatFailedReads(context, (c) => startGate(c, input), {
+      target: input.copy,
+      isVoidable: input.fromSilent,
+    });
+  let provenUntil = 0;
+  return {
+    async prepare() {
+      provenUntil = await prove();
+    },
+    async issue(api, sending) {
+      if (runtime.clock.now() >= provenUntil) provenUntil = await prove();
+      operations.assertLease(op);
+      if (runtime.clock.now() >= provenUntil)
+        throw new MissingEvidenceError(
+          'the proof that no other copy is running expired before the start was requested',
+        );
+      sending?.();
+      return api.start(node, vmid, { signal });
+    },
+  };
+}
+
+/**
+ * Checks, before a running copy is stopped for a restart or a move, whether it could be started again. Throws
+ * BlockedError.
+ */
+export async function stopGate(context: ActContext, guest: ProtectedGuest, at: Copy): Promise<void> {
+  const seen = await observeGuestFresh(context, guest, { neighbours: true, backups: false });
+  await addOnbootOff(context, guest, seen, null);
+  const problems = startProblems({
+    guest,
+    copy: at,
+    from: null,
+    inventory: context.inventory,
+    observation: asIfStopped(seen, guest, at),
+    now: context.runtime.clock.now(),
+    state: context.state.read(),
+  });
+  if (problems.length > 0)
+    throw new BlockedError(
+      `${guest.name}: ${guestLabel(at)} on ${at.node} was not stopped because it would not be allowed to start again: ${problems.join('; ')}`,
+    );
+}

@@ -1,0 +1,190 @@
+/** Makes the copy take over. It is started, unless the original was stopped. From then on it takes precedence. */
+import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import { parseLineage } from '../../../model/copies/lineage.ts';
+import type { FailoverAction } from '../../../model/decision.ts';
+import {
+  BlockedError,
+  FailedError,
+  messageOf,
+  PveError,
+  rethrowUnlessStepFailed,
+  isResumable,
+} from '../../../util/errors.ts';
+import type { PveApi } from '../../../pve/api.ts';
+import type { StepRecord } from '../../../model/operation.ts';
+import { markVerified, requestStart, withdrawStart } from '../../../model/phase.ts';
+import { isCopyOfOperation, readCopy, type AttemptCopy } from '../restore/restore-once.ts';
+import { copyNotes } from '../notes.ts';
+import { quorateApi, type OperationContext } from '../../operation/steps.ts';
+import { setConfig } from '../../operation/read-back.ts';
+import { waitForDependencies } from './dependencies.ts';
+import { runTask } from '../../operation/task.ts';
+import { retryUntilEvidence } from './wait-for-evidence.ts';
+import { gatedStart, startGate, MissingEvidenceError } from './start-gate.ts';
+import { repeatFailedReads } from '../../operation/repeat-reads.ts';
+import { waitForBootOrder } from './boot-order.ts';
+import { plannedSource } from '../../../model/copies/copy-source.ts';
+
+/**
+ * Starts the copy. Fresh reads prove rule 1, and the lineage line is set to `live` before the start is requested: from
+ * then on the copy takes precedence over a recovered original. Retries if evidence is missing or stale.
+ */
+export async function startCopy(
+  context: OperationContext,
+  record: StepRecord,
+  copy: AttemptCopy,
+  action: FailoverAction,
+): Promise<string> {
+  const startedAt = Math.max(
+    record.startedAt,
+    await waitForBootOrder(context, action),
+    await waitForDependencies(context),
+  );
+  return retryUntilEvidence(context, { startedAt }, () =>
+    repeatFailedReads(context, (c) => startNow(c, record, copy, action), { target: copy }),
+  );
+}
+
+async function startNow(
+  context: OperationContext,
+  record: StepRecord,
+  copy: AttemptCopy,
+  action: FailoverAction,
+): Promise<string> {
+  const { op, guest } = context;
+  const api = await quorateApi(context, copy.cluster);
+  const before = await readCopy(context, api, copy);
+  if (
+    before !== null &&
+    isCopyOfOperation(context, before, copy) &&
+    before.status === 'running' &&
+    op.data.startAsked
+  )
+    return `${guestLabel(copy)} is already running on ${copy.node}`;
+  const wasStartRequested = op.data.startAsked;
+  const fromSilent = !action.sourceAlive && !wasStartRequested;
+  const takenAt = copy.vmid === plannedSource(action).vmid ? op.data.takenAt : undefined;
+  const gated = gatedStart(context, { guest, copy, from: action.from, fromSilent, takenAt });
+  let sent = false;
+  try {
+    await runTask(context, record, {
+      cluster: copy.cluster,
+      node: copy.node,
+      type: copy.type,
+      verb: 'start',
+      vmid: copy.vmid,
+      prepare: async (to) => {
+        await gated.prepare(to);
+        await markLive(context, to, copy, action);
+      },
+      issue: (to) => gated.issue(to, () => (sent = true)),
+    });
+  } catch (error) {
+    // A gate failed after the copy was marked live. Nothing was sent, so the original may still take precedence.
+    if (!wasStartRequested && !sent && op.data.startAsked && !isResumable(error, context))
+      await unmarkLive(context, copy, action);
+    // The copy's start still counts as requested, so it would take precedence over an original that recovers meanwhile.
+    if (error instanceof MissingEvidenceError && !wasStartRequested && op.data.startAsked)
+      throw new BlockedError(messageOf(error), { cause: error });
+    if (sent && mayStillStart(error))
+      throw new BlockedError(
+        `${messageOf(error)}; no other node is tried, because the start may still take effect and cause split-brain`,
+        { cause: error },
+      );
+    throw error;
+  }
+  return `${guestLabel(copy)} started on ${copy.node}`;
+}
+
+/**
+ * Makes the copy of a stopped guest current without starting it, after a planned move. It must pass the start gate,
+ * because once its lineage line is `live` it takes precedence over an original that someone starts. Idempotent.
+ */
+export async function takeOverStopped(
+  context: OperationContext,
+  record: StepRecord,
+  copy: AttemptCopy,
+  action: FailoverAction,
+): Promise<string> {
+  const { op, guest, runtime } = context;
+  const api = await quorateApi(context, copy.cluster);
+  const before = await readCopy(context, api, copy);
+  const taken =
+    before !== null &&
+    isCopyOfOperation(context, before, copy) &&
+    parseLineage(before.description)?.phase === 'live';
+  if (!taken) {
+    await retryUntilEvidence(context, record, () => startGate(context, { guest, copy, from: action.from }));
+    const wasStartRequested = op.data.startAsked;
+    try {
+      await markLive(context, api, copy, action);
+    } catch (error) {
+      if (!wasStartRequested && op.data.startAsked && !isResumable(error, context))
+        await unmarkLive(context, copy, action);
+      throw error;
+    }
+  }
+  const after = await readCopy(context, api, copy);
+  if (
+    after === null ||
+    after.node !== copy.node ||
+    !isCopyOfOperation(context, after, copy) ||
+    after.status === null
+  )
+    throw new FailedError(`cannot read ${guestLabel(copy)} on ${copy.node} after making it the current copy`);
+  markVerified(op, runtime.clock.now());
+  return `${guestLabel(copy)} on ${copy.node} is now the current copy (${after.status})`;
+}
+
+/**
+ * Whether the start may still happen. Even a task that is proven absent does not make it safe to start another copy: a
+ * hung daemon may resume at any time.
+ */
+function mayStillStart(error: unknown): boolean {
+  return (
+    error instanceof PveError &&
+    (error.outcome === 'unknown' || (error.cause instanceof PveError && error.cause.outcome === 'unknown'))
+  );
+}
+
+async function markLive(
+  context: OperationContext,
+  api: PveApi,
+  copy: AttemptCopy,
+  action: FailoverAction,
+): Promise<void> {
+  const { op, operations, signal } = context;
+  const detail = await api.guestDetail(copy.node, copy.vmid, { signal });
+  if (!isCopyOfOperation(context, detail, copy))
+    throw new BlockedError(
+      `${op.container}: ${guestLabel(copy)} on ${copy.node} no longer belongs to this operation`,
+    );
+  requestStart(op, { vmid: copy.vmid, epoch: copy.epoch, since: context.runtime.clock.now() });
+  operations.save(op);
+  const description = copyNotes(context, copy, action, { phase: 'live', previous: detail.description });
+  await setConfig(context, api, copy, { description });
+}
+
+/**
+ * Reverts `markLive` in reverse order, lineage line first. Leaves the journal unchanged if that write is not confirmed.
+ */
+async function unmarkLive(
+  context: OperationContext,
+  copy: AttemptCopy,
+  action: FailoverAction,
+): Promise<void> {
+  const { op, signal } = context;
+  try {
+    const api = await quorateApi(context, copy.cluster);
+    const detail = await api.guestDetail(copy.node, copy.vmid, { signal });
+    if (!isCopyOfOperation(context, detail, copy) || detail.status !== 'stopped') return;
+    const description = copyNotes(context, copy, action, { phase: 'restored', previous: detail.description });
+    await setConfig(context, api, copy, { description });
+  } catch (error) {
+    // The copy's start then still counts as requested, and nothing is destroyed.
+    rethrowUnlessStepFailed(error, context.signal);
+    if (!(error instanceof PveError || error instanceof FailedError)) throw error;
+    return;
+  }
+  withdrawStart(op);
+}

@@ -1,0 +1,127 @@
+/** Verifies that the copy serves clients, by checking it from outside as they would reach it. */
+import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import { anyServiceResponse } from '../../../decide/health/responses.ts';
+import { usualStartMs } from '../../../decide/health/start-times.ts';
+import { unprovenFailure } from '../../../decide/health/unproven-checks.ts';
+import { probesFail, probesPass } from '../../../decide/health/verdict.ts';
+import type { GuestDetail, ProbeResult } from '../../../model/cluster/observation.ts';
+import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../../model/inventory/status-only-check.ts';
+import { FailedError, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
+import { probeAll } from '../../../observe/checks/probe-pool.ts';
+import type { StepRecord } from '../../../model/operation.ts';
+import { progressOf } from '../../operation/progress.ts';
+import type { AttemptCopy } from '../restore/restore-once.ts';
+import { estimatorFromJournals } from '../../operation/journals.ts';
+import type { OperationContext } from '../../operation/steps.ts';
+import { UnexpectedResponseError } from '../../operation/outcome.ts';
+import { warning, type StepNote } from '../../../model/step-note.ts';
+import { markVerified } from '../../../model/phase.ts';
+
+const VERIFY_EVERY_MS = 1_000;
+/** A copy that has stayed up for this long has recovered, not merely started. */
+export const MIN_UPTIME_MS = 10_000;
+
+/** Waits until the service is up: PVE reports the copy running on the target, and the guest's checks pass (rule 8). */
+export async function verifyCopy(
+  context: OperationContext,
+  { name: step }: Pick<StepRecord, 'name'>,
+  copy: AttemptCopy,
+): Promise<StepNote> {
+  const { op, guest, runtime, signal } = context;
+  const begun = runtime.clock.now();
+  const usualMs = usualStartMs(context.state.read().containers[op.container] ?? {});
+  const until = begun + Math.max(guest.failover.verifyMs, usualMs ?? 0);
+  const isStatusOnly = hasOnlyStatusCheck(guest);
+  const expected = isStatusOnly
+    ? MIN_UPTIME_MS
+    : estimatorFromJournals(context).verify(op.container, copy.type);
+  let passingSince: number | null = null;
+  const agentChecks = guest.checks.filter(({ kind }) => kind === 'agent').map(({ label }) => label);
+  let wasAgentAsked = false;
+  for (;;) {
+    const probes = await probeOnce(context, copy);
+    wasAgentAsked ||= probes.some((p) => agentChecks.includes(p.probe) && p.unknown !== true);
+    const detail = await readStatus(context, copy);
+    const now = runtime.clock.now();
+    passingSince = detail?.status === 'running' && probesPass(guest, probes) ? (passingSince ?? now) : null;
+    if (passingSince !== null && now - passingSince >= (isStatusOnly ? MIN_UPTIME_MS : 0)) {
+      markVerified(op, now);
+      if (isStatusOnly)
+        return {
+          note: `${guestLabel(copy)} keeps running on ${copy.node}; ${STATUS_ONLY_TEXT}`,
+          result: 'only-runs',
+        };
+      return `${guestLabel(copy)} is running on ${copy.node}, ${probes.filter((p) => p.ok).length} of ${probes.length} checks pass`;
+    }
+    if (passingSince === null && now >= until) {
+      const bad = probes.find((p) => !p.ok);
+      const unasked = probes.filter((p) => p.unknown === true);
+      // The node reports the copy, and has refused every request to its agent. It would refuse that for any other copy,
+      // too.
+      const isRefused =
+        !wasAgentAsked && unasked.length > 0 && unasked.every((p) => agentChecks.includes(p.probe));
+      if (detail?.status === 'running' && isRefused && !probesFail(guest, probes)) {
+        markVerified(op, now);
+        return {
+          note: `${guestLabel(copy)} is running on ${copy.node}; its guest agent was not checked: ${unasked[0]?.reason ?? ''}`,
+          result: probes.some((p) => p.ok) ? 'warning' : 'only-runs',
+        };
+      }
+      const unproven = unprovenFailure(guest, context.state.read().containers[op.container], probes);
+      if (detail?.status === 'running' && detail.standstill === undefined && unproven !== null) {
+        markVerified(op, now);
+        return warning(
+          `${guestLabel(copy)} is running on ${copy.node}, and fails only a check that has never passed (${unproven.probe}: ${unproven.reason})`,
+        );
+      }
+      if (detail?.status === 'running' && anyServiceResponse(guest, probes) !== null)
+        throw new UnexpectedResponseError(
+          `${guestLabel(copy)} is running on ${copy.node}, but its checks get an unexpected response${bad === undefined ? '' : ` (${bad.probe}: ${bad.reason})`}`,
+        );
+      throw new FailedError(
+        `${guestLabel(copy)} on ${copy.node} is ${detail?.status ?? 'in an unknown state'}${bad === undefined ? '' : ` and fails its check (${bad.probe}: ${bad.reason})`}`,
+      );
+    }
+    context.reporter.report({
+      kind: 'step-progress',
+      operation: op.id,
+      container: op.container,
+      step,
+      ...progressOf({
+        elapsedMs: runtime.clock.now() - begun,
+        expectedMs: expected,
+        doing: `${guestLabel(copy)} is ${detail?.status ?? 'in an unknown state'}, ${probes.filter((p) => p.ok).length} of ${probes.length} checks pass`,
+      }),
+    });
+    await runtime.clock.sleep(VERIFY_EVERY_MS, signal);
+  }
+}
+
+/** The copy as its node reports it; undefined if the node does not respond, which proves nothing about the copy yet. */
+export async function readStatus(
+  { apis, signal }: OperationContext,
+  copy: AttemptCopy,
+): Promise<GuestDetail | undefined> {
+  try {
+    return await apis.get(copy.cluster)?.guestDetail(copy.node, copy.vmid, { signal });
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, signal);
+    return undefined;
+  }
+}
+
+/** Runs the guest's checks once. `at`: the copy whose guest agent is queried; undefined: the current copy. */
+export async function probeOnce(
+  { guest, runtime, signal }: Pick<OperationContext, 'guest' | 'runtime' | 'signal'>,
+  at?: AttemptCopy,
+): Promise<readonly ProbeResult[]> {
+  const jobs = guest.checks.map((spec) => ({
+    key: guest.name,
+    spec: 'container' in spec && at !== undefined ? { ...spec, at } : spec,
+  }));
+  const results = await probeAll(jobs, (spec, inner) => runtime.probe(spec, inner), {
+    clock: runtime.clock,
+    signal,
+  });
+  return results.get(guest.name) ?? [];
+}

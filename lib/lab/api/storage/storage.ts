@@ -1,0 +1,100 @@
+import { isDirectory, isPbs, isShared } from '../../storage/types.ts';
+import type { Caller } from '../access/auth.ts';
+import { parameterError } from '../http.ts';
+import { splitList } from '../params.ts';
+import type { Call, Route } from '../route.ts';
+import type { StorageSpec } from '../../spec.ts';
+import type { World } from '../../world.ts';
+
+export const READ = ['/storage/{storage}', 'Datastore.Audit', 'Datastore.AllocateSpace'] as const;
+
+export const storageRoutes: readonly Route[] = [
+  { endpoint: 'GET /storage', answer: definitions },
+  { endpoint: 'GET /nodes/{node}/storage', answer: list },
+  { endpoint: 'GET /nodes/{node}/storage/{storage}/status', demands: READ, answer: status },
+];
+
+function readable(caller: Caller, id: string): boolean {
+  return caller.mayAny(`/storage/${id}`, ['Datastore.Audit', 'Datastore.AllocateSpace']);
+}
+
+function definitions({ world, caller, params }: Call): unknown {
+  const type = params.text('type');
+  return world.storages
+    .all()
+    .filter(
+      (storage) => readable(caller, storage.id) && (type === undefined || type === (storage.type ?? 'dir')),
+    )
+    .map(definition);
+}
+
+function definition(storage: StorageSpec): Record<string, unknown> {
+  const pbs = { datastore: storage.id, server: `${storage.id}.lab`, username: 'pve@pbs' };
+  const type = storage.type ?? 'dir';
+  return {
+    storage: storage.id,
+    type,
+    ...(isDirectory(storage) ? { path: storage.path } : {}),
+    ...(isPbs(storage) ? pbs : {}),
+    ...(storage.sparse === true ? { sparse: 1 } : {}),
+    ...(storage.server === undefined ? {} : { server: storage.server }),
+    ...(type === 'nfs' && storage.export !== undefined ? { export: `/${storage.export}` } : {}),
+    ...(storage.namespace === undefined ? {} : { namespace: storage.namespace }),
+    ...(storage.encryptionKey === undefined ? {} : { 'encryption-key': storage.encryptionKey }),
+    ...(storage.maxProtected === undefined ? {} : { 'max-protected-backups': storage.maxProtected }),
+    content: storage.content.join(','),
+    ...(isShared(storage) ? { shared: 1 } : { priority: 0 }),
+    ...(storage.nodes === undefined ? {} : { nodes: storage.nodes.join(',') }),
+    'prune-backups': storage.pruneBackups ?? 'keep-all=1',
+    digest: 'da39a3ee5e6b4b0d3255bfef95601890afd80709',
+  };
+}
+
+function entry(world: World, storage: StorageSpec, node: string): Record<string, unknown> {
+  const usage = world.storages.usage(storage, node);
+  return {
+    type: storage.type ?? 'dir',
+    content: storage.content.join(','),
+    shared: isShared(storage) ? 1 : 0,
+    enabled: 1,
+    ...(world.storages.lostSince(storage.id, node) === null
+      ? { active: 1, ...usage }
+      : { active: 0, total: 0, used: 0, avail: 0 }),
+  };
+}
+
+function list({ world, caller, node, params }: Call): unknown {
+  const wanted = splitList(params.text('content') ?? '');
+  const only = params.text('storage');
+  return world.storages
+    .on(node)
+    .filter((storage) => readable(caller, storage.id))
+    .filter((storage) => only === undefined || storage.id === only)
+    .filter((storage) => wanted.length === 0 || wanted.some((type) => storage.content.includes(type)))
+    .map((storage) => {
+      const { total, used } = world.storages.usage(storage, node);
+      const away = world.storages.lostSince(storage.id, node) !== null;
+      return {
+        storage: storage.id,
+        ...entry(world, storage, node),
+        ...(away ? {} : { used_fraction: used / total }),
+      };
+    });
+}
+
+function status({ world, node, params }: Call): unknown {
+  const storage = world.storages.find(params.must('storage'));
+  if (storage === undefined) throw parameterError({ storage: 'No such storage.' });
+  if (storage.nodes !== undefined && !storage.nodes.includes(node))
+    return {
+      type: storage.type ?? 'dir',
+      content: storage.content.join(','),
+      shared: isShared(storage) ? 1 : 0,
+      enabled: 0,
+      active: 0,
+      total: 0,
+      used: 0,
+      avail: 0,
+    };
+  return entry(world, storage, node);
+}

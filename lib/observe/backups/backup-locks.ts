@@ -1,0 +1,46 @@
+/**
+ * Finds guests with a backup lock, and whether that backup has ended: the lock remains if its node or the quorum is
+ * lost.
+ */
+import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { isLockedForBackup, mayBeBackupLock } from '../../model/cluster/backup-lock.ts';
+import type { ClusterView, GuestDetail } from '../../model/cluster/observation.ts';
+import type { ViewDeps } from '../cluster/view.ts';
+
+/** An open console is a task of the guest, but holds no lock. */
+const CONSOLE_TASK = /proxy$/;
+
+/** Adds the backup locks of the guests in `details`. If they can't be read, they stay unknown. */
+export async function addBackupLocks(view: ClusterView, deps: ViewDeps): Promise<void> {
+  const locked = view.details.filter(({ lock }) => mayBeBackupLock(lock));
+  if (locked.length === 0) return;
+  const found = await Promise.all(locked.map((detail) => readBackupLock(detail, deps)));
+  view.backupLocks = found.filter((lock) => lock !== null);
+}
+
+/** Reads the lock twice. If the guest is locked both before and after a moment without any task, the lock is stale. */
+async function readBackupLock(
+  detail: GuestDetail,
+  { api, signal }: ViewDeps,
+): Promise<NonNullable<ClusterView['backupLocks']>[number] | null> {
+  const { node, vmid, type, lock } = detail;
+  try {
+    const running = await api.runningTasks(node, null, { signal });
+    const isBackingUp = running.some((task) => task.type === 'vzdump');
+    if (lock !== 'backup') {
+      // VMs are backed up without a snapshot.
+      if (type === 'qemu') return null;
+      const snapshots = await api.inspect.snapshots(node, detail, { signal });
+      // A running backup may have removed its snapshot since the lock was read.
+      const isGone = isBackingUp && snapshots.every(({ isUnfinished }) => !isUnfinished);
+      if (!isLockedForBackup(snapshots) && !isGone) return null;
+    }
+    if (isBackingUp) return { node, vmid, cut: false };
+    if (running.some((task) => task.id === String(vmid) && !CONSOLE_TASK.test(task.type))) return null;
+    const after = await api.guestDetail(node, vmid, { signal });
+    return { node, vmid, cut: after.lock === lock };
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, signal);
+    return null;
+  }
+}

@@ -1,0 +1,126 @@
+/** Reads the result of each guest's last backup from the logs of the newest tasks on each node. Read-only. */
+import type { UnpackedSizes } from '../../model/cluster/node-version.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
+import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import type { LastBackupResult } from '../../model/cluster/storage.ts';
+import type { PveReads } from '../../pve/api.ts';
+import type { CallOptions } from '../../pve/http/transport.ts';
+
+const UNITS: Readonly<Record<string, number>> = { B: 1, KB: 2 ** 10, MB: 2 ** 20, GB: 2 ** 30, TB: 2 ** 40 };
+
+/** The result of each guest's last backup. A node whose tasks can't be read adds nothing. */
+export async function lastBackupResults(
+  api: Pick<PveReads, 'inspect' | 'taskLog'>,
+  nodes: readonly string[],
+  options: CallOptions,
+): Promise<LastBackupResult[]> {
+  const each = nodes.map(async (node) => {
+    try {
+      const tasks = await api.inspect.backupTasks(node, options);
+      const logs = await Promise.all(tasks.map((upid) => api.taskLog(upid, options)));
+      const all = logs.flatMap((lines) => parseBackupResults(node, lines).toReversed());
+      return all.filter(
+        (lastBackupResult, index) => all.findIndex(({ vmid }) => vmid === lastBackupResult.vmid) === index,
+      );
+    } catch (error) {
+      rethrowUnlessRequestFailed(error, options.signal);
+      return [];
+    }
+  });
+  return (await Promise.all(each)).flat();
+}
+
+interface NodeSizes {
+  readonly view: ClusterView;
+  readonly node: string;
+  readonly known: UnpackedSizes | undefined;
+}
+
+/** The bytes on the node's storages for archives. */
+function archiveBytes({ view, node }: NodeSizes): number {
+  return view.storages
+    .filter((each) => each.node === node && each.type !== 'pbs' && each.content.includes('backup'))
+    .reduce((sum, { used }) => sum + (used ?? 0), 0);
+}
+
+/** Whether a container's size is unknown, and a backup may have been written since the logs were read. */
+export function mayHaveFirstBackup(sizes: NodeSizes): boolean {
+  const { view, node, known } = sizes;
+  return (
+    known !== undefined &&
+    known.archiveBytes !== archiveBytes(sizes) &&
+    view.guests.some(
+      (guest) =>
+        guest.node === node &&
+        guest.type !== 'qemu' &&
+        guest.status === 'running' &&
+        !(guest.vmid in known.guests),
+    )
+  );
+}
+
+/**
+ * Adds to `known` the sizes in the logs of the node's newer backups. Only ZFS reports less than a container has, so
+ * other nodes are not read. What can't be read keeps its known value.
+ */
+export async function readUnpackedSizes(
+  api: Pick<PveReads, 'inspect' | 'taskLog'>,
+  sizes: NodeSizes,
+  options: CallOptions,
+): Promise<UnpackedSizes | undefined> {
+  const { view, node, known } = sizes;
+  if (!view.storages.some((storage) => storage.node === node && storage.type === 'zfspool')) return undefined;
+  try {
+    const tasks = await api.inspect.backupTasks(node, options);
+    const seen = tasks.indexOf(known?.task ?? '');
+    const unread = seen < 0 ? tasks : tasks.slice(0, seen);
+    const logs = await Promise.all(unread.toReversed().map((upid) => api.taskLog(upid, options)));
+    const all = {
+      ...known?.guests,
+      ...unpackedSizesIn(logs.flatMap((log) => parseBackupResults(node, log))),
+    };
+    const existing = new Set(view.guests.map(({ vmid }) => String(vmid)));
+    return {
+      task: tasks[0] ?? '',
+      archiveBytes: archiveBytes(sizes),
+      guests: Object.fromEntries(Object.entries(all).filter(([vmid]) => existing.has(vmid))),
+    };
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, options.signal);
+    return known;
+  }
+}
+
+/** The sizes of the backups that have both in their logs, by vmid. */
+function unpackedSizesIn(results: readonly LastBackupResult[]): UnpackedSizes['guests'] {
+  return Object.fromEntries(
+    results.flatMap(({ vmid, bytes, unpacked }) =>
+      bytes === null || unpacked === undefined ? [] : [[vmid, { bytes: unpacked.bytes, packed: bytes }]],
+    ),
+  );
+}
+
+/** The guests whose backups succeeded, in the log's order. */
+export function parseBackupResults(node: string, lines: readonly string[]): LastBackupResult[] {
+  const found: LastBackupResult[] = [];
+  let [ran, mode, bytes]: [boolean, string, number | null] = [true, '', null];
+  let [file, written]: (string | undefined)[] = [];
+  for (const line of lines) {
+    if (line.startsWith('INFO: Starting Backup of VM '))
+      [ran, mode, bytes, file, written] = [true, '', null, undefined, undefined];
+    file = /^INFO: creating vzdump archive '.*\/([^/]+)'/.exec(line)?.[1] ?? file;
+    written = /^INFO: Total bytes written: (\d+)/.exec(line)?.[1] ?? written;
+    const status = /^INFO: status = (\w+)/.exec(line)?.[1];
+    if (status !== undefined) ran = status !== 'stopped';
+    mode = /^INFO: backup mode: (\w+)/.exec(line)?.[1] ?? mode;
+    const [, size, unit = ''] = /^INFO: archive file size: ([\d.]+)([KMGT]?B)/.exec(line) ?? [];
+    if (size !== undefined) bytes = Number(size) * (UNITS[unit] ?? 1);
+    const [, vmid, h, m, s] = /^INFO: Finished Backup of VM (\d+) \((\d+):(\d+):(\d+)\)/.exec(line) ?? [];
+    if (vmid === undefined) continue;
+    const ms = ((Number(h) * 60 + Number(m)) * 60 + Number(s)) * 1000;
+    const unpacked =
+      file === undefined || written === undefined ? {} : { unpacked: { file, bytes: Number(written) } };
+    found.push({ vmid: Number(vmid), node, mode, ran, ms, bytes, ...unpacked });
+  }
+  return found;
+}

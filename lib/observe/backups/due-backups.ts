@@ -1,0 +1,145 @@
+/** Lists the backups of guests that may need a failover, including those of the copies that they were restored from. */
+import { chooseBackup } from '../../decide/backups/choose.ts';
+import { backupListProblem } from '../../decide/backups/fresh-backup.ts';
+import { knownMacs } from '../../decide/backups/identity.ts';
+import { clustersOf } from '../../decide/copies/clusters-and-vmids.ts';
+import { copiesOf } from '../../decide/copies/find-copies.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
+import { vmidOfVolid } from '../../model/cluster/volid.ts';
+import { readBackupStorage } from './backups.ts';
+import type { ObserveInput } from '../input.ts';
+import { addStorageHosts } from './storage-hosts.ts';
+import { nextToInspect, RECENT_BACKUPS } from '../../decide/backups/to-inspect.ts';
+import { backupStoragesIn, hasSeveralStorages } from '../../model/inventory/backup-storages.ts';
+import { groupBy } from '../../util/lists.ts';
+
+/**
+ * Reads the backups of the `due` guests with one listing per storage, regardless of the number of guests. If a copy has
+ * no backup yet, a second listing finds those of the copy that it was restored from.
+ */
+export async function readDueBackups(
+  input: ObserveInput,
+  observation: Observation,
+  due: readonly ProtectedGuest[],
+): Promise<BackupView[]> {
+  if (due.length === 0) return [];
+  const { state, runtime } = input;
+  const subjects = due.map((guest) => {
+    const { current } = copiesOf(guest, observation, state.containers[guest.name]);
+    const macs = current === null ? [] : knownMacs(guest, current, observation, state.containers[guest.name]);
+    return { guest, current, macs };
+  });
+  await addStorageHosts(input, observation, subjects);
+  const named = input.requestedBackup === undefined ? null : vmidOfVolid(input.requestedBackup);
+  const own = await listBackups(input, observation, subjects, ({ vmid }) => [
+    vmid,
+    ...(named === null ? [] : [named]),
+  ]);
+  const now = runtime.clock.now();
+  const lackingBackup = subjects.filter(({ guest, current, macs }) => {
+    const source = current?.source === undefined ? null : vmidOfVolid(current.source);
+    if (current === null || source === null || source === current.vmid || source === named) return false;
+    if (backupListProblem(observation, guest, current) !== null) return false;
+    const { chosen, tooOld } = chooseBackup(own, { guest, current, macs, now });
+    return chosen === null && tooOld === null;
+  });
+  const earlier = await listBackups(input, observation, lackingBackup, ({ source }) => {
+    const vmid = source === undefined ? null : vmidOfVolid(source);
+    return vmid === null ? [] : [vmid];
+  });
+  return [...own, ...earlier];
+}
+
+interface BackupSubject {
+  readonly guest: ProtectedGuest;
+  readonly current: Copy | null;
+  readonly macs: readonly string[];
+}
+
+/**
+ * Lists backups on the guests' backup storages. `vmidsOf` returns the vmids to search for, given a guest's current
+ * copy.
+ */
+async function listBackups(
+  input: ObserveInput,
+  observation: Observation,
+  subjects: readonly BackupSubject[],
+  vmidsOf: (current: Copy) => readonly number[],
+): Promise<BackupView[]> {
+  const { state, apis, signal } = input;
+  // The target's cluster must have access to the same backup, and is the only one to query when the source's cluster
+  // does not respond. The home node is a target even if `nodes` does not list it.
+  const uses = subjects.flatMap((subject) => {
+    const { guest, current } = subject;
+    const clusters = new Set([current?.cluster ?? guest.cluster, ...clustersOf(guest, undefined)]);
+    const vmids = current === null ? [] : vmidsOf(current);
+    return [...clusters].flatMap((cluster) =>
+      backupStoragesIn(guest, cluster).map((storage) => ({ ...subject, cluster, storage, vmids })),
+    );
+  });
+  const lists = await Promise.all(
+    [...groupBy(uses, ({ cluster, storage }) => `${cluster}/${storage}`).values()].map(async (users) => {
+      const { cluster = '', storage = '' } = users[0] ?? {};
+      const view = observation.clusters[cluster];
+      const api = apis.get(cluster);
+      if (view === undefined || api === undefined || view.via === null) return [];
+      const unlisted = (observation.unlisted ?? []).some(
+        (u) => u.cluster === cluster && u.storage === storage,
+      );
+      if (unlisted) return [];
+      const hasAlternatives = users.every(({ guest }) => hasSeveralStorages(guest));
+      // Each node has its own content there, which no other node could restore.
+      if (hasAlternatives && view.storages.filter((s) => s.storage === storage && !s.shared).length > 1) {
+        (observation.unlisted ??= []).push({ cluster, storage, why: `${storage} is local to each node` });
+        return [];
+      }
+      const { backups, problem } = await readBackupStorage({
+        api,
+        view,
+        storage,
+        wanted: new Set(users.flatMap(({ vmids }) => vmids)),
+        toInspect: (listed) => {
+          const byVmid = groupBy(listed, ({ vmid }) => vmid);
+          return users.flatMap((user) =>
+            toInspectFor(
+              input,
+              user,
+              [...new Set(user.vmids)].flatMap((vmid) => byVmid.get(vmid) ?? []),
+            ),
+          );
+        },
+        damaged: state.damagedBackups,
+        hasAlternatives,
+        signal,
+      });
+      if (problem !== null) {
+        view.problems.push(problem);
+        (observation.unlisted ??= []).push({ cluster, storage, why: problem });
+      }
+      return backups;
+    }),
+  );
+  return lists.flat();
+}
+
+function toInspectFor(
+  { state, runtime, requestedBackup, backups }: ObserveInput,
+  { guest, current, macs }: BackupSubject,
+  listed: readonly BackupView[],
+): BackupView[] {
+  if (current === null) return [];
+  const record = state.containers[guest.name];
+  return nextToInspect(listed, {
+    guest,
+    current,
+    macs,
+    now: runtime.clock.now(),
+    outageSince: record?.downSince ?? record?.firstFailureAt ?? undefined,
+    requested: requestedBackup,
+    unreadable: state.unreadableBackups,
+    atLeast: backups === 'recent' ? RECENT_BACKUPS : 1,
+  });
+}

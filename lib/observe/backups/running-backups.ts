@@ -1,0 +1,29 @@
+/**
+ * Finds running backups on nodes from which a guest may be moved: the guest's own backup would have to wait for them.
+ */
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { ViewDeps } from '../cluster/view.ts';
+
+/** Adds the running backups. If they can't be read, they stay unknown; a backup that must not wait is then refused. */
+export async function addRunningBackups(
+  view: ClusterView,
+  nodes: ReadonlySet<string>,
+  { api, signal }: ViewDeps,
+): Promise<void> {
+  const lists = await Promise.all(
+    [...nodes]
+      .filter((node) => apiResponds(view, node))
+      .map(async (node) => {
+        try {
+          const running = await api.runningTasks(node, 'vzdump', { signal });
+          return running.map(({ id }) => ({ node, guest: id }));
+        } catch (error) {
+          rethrowUnlessRequestFailed(error, signal);
+          return [];
+        }
+      }),
+  );
+  view.dumps = lists.flat();
+}

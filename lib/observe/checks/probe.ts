@@ -1,0 +1,161 @@
+/** Runs one check: its attempts, each with a hard deadline. The result is used for display and for decisions. */
+import { isIP } from 'node:net';
+import { abortReason, DeadlineError, withDeadline } from '../../util/clock.ts';
+import type { ProbeResult } from '../../model/cluster/observation.ts';
+import { messageOf } from '../../util/errors.ts';
+import type { ProbeSpec } from '../../model/inventory/probe.ts';
+import { once } from '../../util/once.ts';
+import { plainText } from '../../util/text.ts';
+import { formatDuration } from '../../util/units.ts';
+import { ProbeError, type Attempt, type AttemptOutcome, type ProbeDeps } from '../probes/attempt.ts';
+import { dnsAttempt } from '../probes/dns.ts';
+import { execAttempt } from '../probes/exec.ts';
+import { lookUpAddresses } from '../probes/lookup.ts';
+import { tcpAttempt } from '../probes/tcp.ts';
+import { upsAttempt } from '../probes/ups.ts';
+
+export const PAUSE_BETWEEN_ATTEMPTS_MS = 200;
+
+/** Loaded for the first probe, to keep start-up short, and then kept, since each import takes time. */
+const loadHttp = once(() => import('../probes/http.ts'));
+const loadAgent = once(() => import('../probes/agent.ts'));
+const loadRuns = once(() => import('../probes/runs.ts'));
+const loadPing = once(() => import('../probes/ping.ts'));
+
+interface AttemptResult {
+  readonly ok: boolean;
+  readonly alive: boolean;
+  readonly unknown: boolean;
+  readonly said?: ProbeResult['said'];
+  readonly onBattery?: boolean;
+  readonly httpStatus?: number | undefined;
+  readonly latencyMs: number | null;
+  readonly reason: string;
+}
+
+/**
+ * Tries `spec` up to `spec.attempts` times, each within `spec.timeoutMs`, until it succeeds.
+ * Rejects only when `signal` aborts, with its reason.
+ */
+export async function runProbe(spec: ProbeSpec, deps: ProbeDeps, signal?: AbortSignal): Promise<ProbeResult> {
+  let answered = false;
+  let address: string | undefined;
+  const onAddress = (where: string | undefined): void => void (address = where);
+  for (let attempts = 1; ; attempts += 1) {
+    const attemptResult = await tryOnce(spec, deps, signal, onAddress);
+    answered ||= attemptResult.alive;
+    if (attemptResult.ok || attempts >= spec.attempts) {
+      const { ok, latencyMs, reason } = attemptResult;
+      const unknown = attemptResult.unknown && !answered ? { unknown: true } : {};
+      const said = attemptResult.said === undefined ? {} : { said: attemptResult.said };
+      const battery = attemptResult.onBattery === true ? { onBattery: true as const } : {};
+      return {
+        probe: spec.label,
+        ok,
+        answered,
+        latencyMs,
+        reason,
+        attempts,
+        ...unknown,
+        ...said,
+        ...(address === undefined ? {} : { address }),
+        ...battery,
+        ...(attemptResult.httpStatus === undefined ? {} : { httpStatus: attemptResult.httpStatus }),
+      };
+    }
+    await deps.clock.sleep(PAUSE_BETWEEN_ATTEMPTS_MS, signal);
+  }
+}
+
+async function tryOnce(
+  spec: ProbeSpec,
+  deps: ProbeDeps,
+  outer: AbortSignal | undefined,
+  onAddress: (address: string | undefined) => void,
+): Promise<AttemptResult> {
+  const { timeoutMs } = spec;
+  const start = deps.clock.now();
+  let alive = false;
+  let waitReason: string | undefined;
+  const setWaitReason = (why: string | undefined): void => void (waitReason = why);
+  try {
+    const outcome = await withDeadline(deps.clock, timeoutMs, outer, (signal) =>
+      runAttempt(spec, {
+        deps,
+        signal,
+        timeoutMs,
+        markAlive: () => (alive = true),
+        setWaitReason,
+        async lookUp(name) {
+          setWaitReason(`no DNS response for ${plainText(name)} within ${formatDuration(timeoutMs)}`);
+          const addresses = await lookUpAddresses(name);
+          setWaitReason(undefined);
+          if (isIP(name) === 0) onAddress(addresses[0]?.address);
+          return addresses;
+        },
+      }),
+    );
+    const latencyMs = alive ? (outcome.latencyMs ?? elapsed(deps, start)) : null;
+    return {
+      ok: outcome.ok,
+      alive,
+      unknown: outcome.unknown === true,
+      said: outcome.said,
+      httpStatus: outcome.httpStatus,
+      onBattery: outcome.onBattery === true,
+      latencyMs,
+      reason: outcome.reason ?? latencyReason(latencyMs),
+    };
+  } catch (error) {
+    if (outer?.aborted === true) throw abortReason(outer);
+    if (error instanceof DeadlineError) {
+      if (waitReason !== undefined)
+        return { ok: false, alive, unknown: true, latencyMs: null, reason: waitReason };
+      const timeoutText = `no response within ${formatDuration(timeoutMs)}`;
+      return {
+        ok: false,
+        alive,
+        unknown: false,
+        latencyMs: null,
+        reason: alive ? `connected, but ${timeoutText}` : timeoutText,
+      };
+    }
+    alive ||= error instanceof ProbeError && error.alive;
+    const latencyMs = alive ? elapsed(deps, start) : null;
+    // Only a ProbeError is expected here, but other errors must not stop the other probes either.
+    const { unknown, said } = error instanceof ProbeError ? error : { unknown: false, said: undefined };
+    return { ok: false, alive, unknown, said, latencyMs, reason: plainText(messageOf(error), 200) };
+  }
+}
+
+function latencyReason(latencyMs: number | null): string {
+  if (latencyMs === null) return 'responded';
+  return latencyMs < 1 ? 'responded in less than 1 ms' : `responded in ${formatDuration(latencyMs)}`;
+}
+
+/** Milliseconds since `start`; never negative, although the clock may be set back. */
+function elapsed(deps: ProbeDeps, start: number): number {
+  return Math.max(0, deps.clock.now() - start);
+}
+
+async function runAttempt(spec: ProbeSpec, attempt: Attempt): Promise<AttemptOutcome> {
+  switch (spec.kind) {
+    case 'tcp':
+      return tcpAttempt(spec, attempt);
+    case 'http':
+      return (await loadHttp()).httpAttempt(spec, attempt);
+    case 'ping':
+      return (await loadPing()).pingAttempt(spec, attempt);
+    case 'dns':
+      return dnsAttempt(spec, attempt);
+    case 'ups':
+      return upsAttempt(spec, attempt);
+    case 'agent':
+      return (await loadAgent()).agentAttempt(spec, attempt);
+    case 'runs':
+      return (await loadRuns()).runsAttempt(spec, attempt);
+    case 'exec':
+    default:
+      return execAttempt(spec, attempt);
+  }
+}

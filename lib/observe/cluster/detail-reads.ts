@@ -1,0 +1,256 @@
+/** Reads details beyond the cluster's lists: individual copies, and the backups of unhealthy guests. */
+import { addHardware } from './hardware.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import { guestsAt, guestsInVmidFamily } from '../../model/cluster/guest-lookup.ts';
+import { assess } from '../../decide/decide.ts';
+import type { Assessment } from '../../decide/decision-input.ts';
+import { trackedGuests } from '../../decide/copies/removed-guests.ts';
+import type { ClusterView, GuestView, Observation } from '../../model/cluster/observation.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
+import { standbyVmids } from '../../model/copies/standby.ts';
+import { emptyGuestState } from '../../model/state/state.ts';
+import { clustersOf, entriesOnCopyVmids, isSameVmid, viewsOf } from '../../decide/copies/clusters-and-vmids.ts';
+import { homeOf } from '../../decide/copies/home.ts';
+import { isStoppedCacheValid, isRunningCacheValid } from '../../decide/copies/read-cache.ts';
+import { readDueBackups } from '../backups/due-backups.ts';
+import { mayBeBackupLock } from '../../model/cluster/backup-lock.ts';
+import { addBackupLocks } from '../backups/backup-locks.ts';
+import { addZfsReservations } from './zfs-reservations.ts';
+import { addRunningBackups } from '../backups/running-backups.ts';
+import { addReportedAddresses } from './reported-addresses.ts';
+import { addFences } from '../nodes/fences.ts';
+import {
+  addBootTimes,
+  addDetails,
+  addNodeFacts,
+  addPowerTasks,
+  addPrivileges,
+  addVersions,
+} from './view-details.ts';
+import { addOfflineConfigs } from './offline-configs.ts';
+import type { ViewDeps } from './view.ts';
+import type { ObserveInput } from '../input.ts';
+import { addTo } from '../../util/lists.ts';
+import { allCopies } from '../../decide/copies/find-copies.ts';
+import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
+
+/** A guest's MACs, addresses and onboot, and the nodes' versions, are read again after this time. */
+const IDENTITY_STALE_MS = 3_600_000;
+const STALE_READS_MIN = 10;
+const STALE_READS_RUNS = 30;
+
+interface DetailPlan {
+  /** The assessments that this plan is based on. The next read changes the observation, which makes them stale. */
+  readonly assessments: readonly Assessment[];
+  /** Guests whose backups are needed, because they have been unhealthy long enough or are in `focus`. */
+  readonly due: readonly ProtectedGuest[];
+  /** The possible target nodes of these guests: their listed nodes and their home nodes. */
+  readonly targets: readonly Target[];
+  /** By cluster: guests whose details are to be read from their own nodes. */
+  readonly details: ReadonlyMap<string, readonly { node: string; vmid: number }[]>;
+  /** By cluster: nodes with copies of guests that are not healthy or are in `focus`. */
+  readonly troubled: ReadonlyMap<string, ReadonlySet<string>>;
+  /** By cluster: nodes whose current copies are failing. */
+  readonly failing: ReadonlyMap<string, ReadonlySet<string>>;
+  /** By cluster: nodes that the guests in `due` may be moved away from. */
+  readonly moving: ReadonlyMap<string, ReadonlySet<string>>;
+}
+
+/** Chooses what to read for guests that are not healthy or have more than one copy. */
+export function planDetailReads(input: ObserveInput, observation: Observation): DetailPlan {
+  const { inventory, state, runtime, focus, suspects = [] } = input;
+  const due: ProtectedGuest[] = [];
+  const targets: Target[] = [];
+  const now = runtime.clock.now();
+  const details = new Map<string, { node: string; vmid: number }[]>();
+  const stale = new Map<string, { node: string; vmid: number; readAt: number }[]>();
+  const troubled = new Map<string, Set<string>>();
+  for (const { cluster, node } of suspects)
+    troubled.set(cluster, (troubled.get(cluster) ?? new Set()).add(node));
+  const failing = new Map<string, Set<string>>();
+  const moving = new Map<string, Set<string>>();
+  const assessments = assess(inventory, observation, state);
+  for (const { guest, verdict, copies } of assessments) {
+    if (observation.probes[guest.name] === undefined) continue;
+    const record = state.containers[guest.name] ?? emptyGuestState();
+    const isFocused = focus?.has(guest.name) ?? false;
+    // For guests outside the focus, only the check results are needed.
+    if (focus !== undefined && !isFocused) continue;
+    const trouble = verdict.kind !== 'healthy' || isFocused;
+    const all = allCopies(copies);
+    const { current } = copies;
+    if (verdict.kind !== 'healthy' && current !== null)
+      failing.set(current.cluster, (failing.get(current.cluster) ?? new Set()).add(current.node));
+    const { identity } = record;
+    const unknown =
+      identity === null ||
+      identity.vmid !== current?.vmid ||
+      copies.unsettled !== undefined ||
+      // The guest's onboot must be known as it was right before its node failed.
+      guest.failover.autostart === 'proxwarden' ||
+      record.onbootBefore !== undefined;
+    // No list shows that a copy's notes were edited.
+    if (!unknown && current !== null && (current.epoch > 0 || now - identity.readAt > IDENTITY_STALE_MS))
+      addTo(stale, current.cluster, { ...current, readAt: identity.readAt });
+    const useCached = input.useCachedCopies === true && !trouble && record.onbootBefore === undefined;
+    const isKnown = (cluster: string, ref: GuestView): boolean => {
+      const view = observation.clusters[cluster];
+      if (!useCached || view === undefined) return false;
+      const key = `${cluster}/${ref.node}/${ref.vmid}`;
+      const [rests, runs] = [record.resting[key], record.running[key]];
+      return (
+        (rests !== undefined && isStoppedCacheValid(rests, ref, view, now)) ||
+        (runs !== undefined && isRunningCacheValid(runs, ref, view, now))
+      );
+    };
+    // Tags don't matter: a copy that has lost its tag is still a copy.
+    for (const view of viewsOf(guest, observation, record))
+      for (const ref of entriesOnCopyVmids(guest, view.cluster, view, {
+        at: guestsAt,
+        like: guestsInVmidFamily,
+      }))
+        if (!isKnown(view.cluster, ref)) addTo(details, view.cluster, ref);
+    // Another guest on the original's vmid may be replaced by a restore at any time.
+    const homeView = observation.clusters[guest.cluster];
+    if (homeView !== undefined && !all.some((copy) => isSameVmid(copy, guest)))
+      for (const ref of guestsAt(homeView, guest.vmid)) addTo(details, guest.cluster, ref);
+    for (const copy of all) {
+      const copyView = observation.clusters[copy.cluster];
+      const ref = copyView && guestsAt(copyView, copy.vmid).find((g) => g.node === copy.node);
+      if (
+        trouble ||
+        unknown ||
+        mayBeBackupLock(ref?.lock) ||
+        (copy === current && ref?.status === 'stopped') ||
+        (copy !== current && (ref === undefined || !isKnown(copy.cluster, ref)))
+      )
+        addTo(details, copy.cluster, copy);
+      if (trouble || all.length > 1)
+        troubled.set(copy.cluster, (troubled.get(copy.cluster) ?? new Set()).add(copy.node));
+    }
+    // An interrupted backup leaves a lock and, for a virtual machine, a QEMU process without a running guest OS.
+    for (const [cluster, ref] of standbyCandidates(guest, observation)) {
+      const isUnexpected = ref.lock === 'backup' || (ref.type === 'qemu' && ref.status === 'running');
+      if (isUnexpected && all.every((copy) => copy.cluster !== cluster || copy.vmid !== ref.vmid))
+        addTo(details, cluster, ref);
+    }
+    // Clusters that may contain a later copy need reads as fresh as those of the guest's own cluster.
+    if (trouble)
+      for (const name of clustersOf(guest, record)) troubled.set(name, troubled.get(name) ?? new Set());
+    const isOutdated = outdatedCopy(observation, current) !== undefined;
+    if (trouble && (isFocused || isOutdated || record.failures + 1 >= guest.failureThreshold)) {
+      due.push(guest);
+      if (current !== null)
+        moving.set(current.cluster, (moving.get(current.cluster) ?? new Set()).add(current.node));
+      const home = homeOf(guest, copies, observation);
+      // The source's bridges show which of the targets' bridges need a port.
+      targets.push(...guest.nodes, ...(current === null ? [] : [current]), ...(home === null ? [] : [home]));
+      if (input.backups !== false)
+        for (const standby of standbyCandidates(guest, observation)) addTo(details, ...standby);
+    }
+  }
+  for (const { copies } of trackedGuests(inventory, observation, state))
+    for (const copy of [copies.current, ...copies.superseded])
+      if (copy !== null) addTo(details, copy.cluster, copy);
+  for (const [cluster, list] of stale)
+    for (const entry of list.toSorted((a, b) => a.readAt - b.readAt).slice(0, staleReadBudget(list.length)))
+      addTo(details, cluster, entry);
+  return { assessments, due, targets, details, troubled, failing, moving };
+}
+
+/** Guests that may be standbys of this guest, each with its cluster. */
+function standbyCandidates(
+  { vmid, standby }: ProtectedGuest,
+  { clusters }: Observation,
+): [cluster: string, guest: GuestView][] {
+  const view = standby === undefined ? undefined : clusters[standby.target.cluster];
+  if (view === undefined) return [];
+  return standbyVmids(vmid).flatMap((id) =>
+    guestsAt(view, id).map((guest): [string, GuestView] => [view.cluster, guest]),
+  );
+}
+
+/**
+ * How many stale identities are refreshed in one run: all in a small cluster, only some in a large one. This way no run
+ * has to read a thousand just because they were first read together.
+ */
+function staleReadBudget(count: number): number {
+  return Math.max(STALE_READS_MIN, Math.ceil(count / STALE_READS_RUNS));
+}
+
+/** The second round of reads. */
+export async function readDetails(
+  input: ObserveInput,
+  observation: Observation,
+  deps: ReadonlyMap<string, ViewDeps>,
+): Promise<void> {
+  const { assessments, due, targets, details, troubled, failing, moving } = planDetailReads(
+    input,
+    observation,
+  );
+  await Promise.all(
+    [...deps].map(async ([name, d]) => {
+      const view = observation.clusters[name];
+      if (view === undefined) return;
+      if (view.via === null) {
+        await addFences(view, unresponsiveNodesOf(view, troubled), input.state, d);
+        return;
+      }
+      await Promise.all([
+        addDetails(view, details.get(name) ?? [], d).then(() => addBackupLocks(view, d)),
+        addFences(view, unresponsiveNodesOf(view, troubled), input.state, d),
+        // Once a node of a pair is down, there is no way to find out that it was shut down deliberately.
+        addPowerTasks(
+          view,
+          d.cluster.pair === undefined ? (failing.get(name) ?? new Set()) : new Set([d.cluster.pair.node]),
+          d,
+        ),
+        ...(input.backups === false ? [] : [addRunningBackups(view, moving.get(name) ?? new Set(), d)]),
+        // The version determines how an autostart block is set. If one may be needed now, read the version now.
+        addVersions(view, input.state.nodeVersions, d, {
+          staleMs: due.some((c) => clustersOf(c, input.state.containers[c.name]).includes(name))
+            ? 0
+            : IDENTITY_STALE_MS,
+        }),
+        ...(d.cluster.lowerVotes === undefined || !view.quorate ? [] : [addBootTimes(view, d)]),
+        ...(due.some((c) => clustersOf(c, input.state.containers[c.name]).includes(name))
+          ? [addPrivileges(view, d), addNodeFacts(view, nodesOf(targets, name), d)]
+          : []),
+      ]);
+    }),
+  );
+  // Guests that turn out to be stopped manually, or inconclusive, need no backups, but reading them does no harm.
+  if (input.backups === false) return;
+  await addReportedAddresses(
+    observation,
+    assessments.filter(({ guest }) => due.includes(guest)),
+    deps,
+  );
+  await addOfflineConfigs(input, observation, due, deps);
+  observation.backups = await readDueBackups(input, observation, due);
+  await Promise.all(
+    [...deps].map(async ([name, d]) => {
+      const view = observation.clusters[name];
+      if (view === undefined || view.via === null || due.length === 0) return;
+      // The config of a virtual machine on an unresponsive node is known only from its backup.
+      const archived = observation.backups.flatMap((backup) =>
+        backup.cluster === name ? (backup.archived ?? []) : [],
+      );
+      const configs = [...view.details, ...archived].map(({ config }) => config);
+      await Promise.all([
+        addHardware(view, nodesOf(targets, name), configs, d),
+        addZfsReservations(view, configs, d),
+      ]);
+    }),
+  );
+}
+
+export function unresponsiveNodesOf(view: ClusterView, troubled: DetailPlan['troubled']): string[] {
+  if (view.remembered !== undefined && troubled.has(view.cluster)) return view.nodes.map((n) => n.name);
+  if (view.via === null) return [];
+  return [...(troubled.get(view.cluster) ?? [])].filter((node) => !apiResponds(view, node));
+}
+
+function nodesOf(targets: readonly Target[], cluster: string): Set<string> {
+  return new Set(targets.flatMap((target) => (target.cluster === cluster ? [target.node] : [])));
+}

@@ -1,0 +1,83 @@
+/**
+ * Reads the configs of guests that are on an unresponsive node and unknown to the state: no poll ran before the node
+ * failed, or the state was lost. The API would forward the request to that node, but a root shell on any online node
+ * can read the configs from the cluster file system.
+ */
+import { configPath, type GuestRef, storedKind } from '../../model/cluster/guest-kind.ts';
+import { knownMacs } from '../../decide/backups/identity.ts';
+import { copiesOf } from '../../decide/copies/find-copies.ts';
+import { clustersOf, entriesOnCopyVmids } from '../../decide/copies/clusters-and-vmids.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { guestsAt, guestsInVmidFamily } from '../../model/cluster/guest-lookup.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import { parseArchivedConfig } from '../../pve/replies/guest.ts';
+import type { ObserveInput } from '../input.ts';
+import type { ViewDeps } from './view.ts';
+
+type OfflineConfigContext = Pick<ObserveInput, 'inventory' | 'state'>;
+
+/**
+ * Adds the lineage lines of possible later copies, for guests without a copy in the state. Such a guest must not be
+ * restored without these lines.
+ */
+export async function addOfflineLineages(
+  view: ClusterView,
+  { inventory, state }: OfflineConfigContext,
+  deps: ViewDeps,
+): Promise<void> {
+  // Return early unless a copy could be on an unresponsive node, since the loop searches for the copies of every guest.
+  if (deps.cluster.shell === null || view.nodes.every(({ name }) => apiResponds(view, name))) return;
+  for (const guest of Object.values(inventory.guests)) {
+    const known = state.containers[guest.name]?.current?.epoch ?? 0;
+    if (known > 0 || !clustersOf(guest, undefined).includes(view.cluster)) continue;
+    for (const { type, node, vmid } of entriesOnCopyVmids(guest, view.cluster, view, {
+      at: guestsAt,
+      like: guestsInVmidFamily,
+    })) {
+      const read = view.lineages.some((lineage) => lineage.node === node && lineage.vmid === vmid);
+      if (read || apiResponds(view, node)) continue;
+      const line = (await readOfflineConfig(view, { node, vmid, type }, deps))?.lineage ?? null;
+      if (line !== null) view.lineages.push({ node, vmid, ...storedKind({ type }), line });
+    }
+  }
+}
+
+/** Adds the MAC addresses of these guests, which identify their backups, unless they are already known. */
+export async function addOfflineConfigs(
+  { state }: OfflineConfigContext,
+  observation: Observation,
+  due: readonly ProtectedGuest[],
+  deps: ReadonlyMap<string, ViewDeps>,
+): Promise<void> {
+  for (const guest of due) {
+    const { current } = copiesOf(guest, observation, state.containers[guest.name]);
+    const view = current === null ? undefined : observation.clusters[current.cluster];
+    const d = current === null ? undefined : deps.get(current.cluster);
+    if (current === null || view === undefined || d === undefined) continue;
+    if (apiResponds(view, current.node)) continue;
+    if (knownMacs(guest, current, observation, state.containers[guest.name]).length > 0) continue;
+    const config = await readOfflineConfig(view, current, d);
+    if (config === null) continue;
+    const { node, vmid } = current;
+    view.silentConfigs = [...(view.silentConfigs ?? []), { node, vmid, macs: config.macs }];
+  }
+}
+
+/** Reads through the first online node that provides a shell; null: the config can't be read. */
+async function readOfflineConfig(
+  view: ClusterView,
+  { node, ...guest }: GuestRef & { readonly node: string },
+  { cluster: { shell }, runtime, signal }: ViewDeps,
+): Promise<ReturnType<typeof parseArchivedConfig> | null> {
+  if (shell === null) return null;
+  const order = { kind: 'read-config', path: configPath(node, guest) } as const;
+  for (const { name, ip } of view.nodes) {
+    if (ip == null || !apiResponds(view, name)) continue;
+    const result = await runtime.shell({ shell, node: name, host: ip, order, signal });
+    // The first line of the output is a checksum.
+    if (result.kind === 'ended' && result.exitCode === 0)
+      return parseArchivedConfig(result.output.slice(result.output.indexOf('\n') + 1), guest.type ?? 'lxc');
+  }
+  return null;
+}

@@ -1,0 +1,110 @@
+/** Reads what shows that an operator has put another guest in the current copy's place. Read-only. */
+import { clustersOf } from '../../decide/copies/clusters-and-vmids.ts';
+import { copiesOf } from '../../decide/copies/find-copies.ts';
+import { listedPlace } from '../../decide/copies/recorded-copies.ts';
+import { isInService, successorsToSeek } from '../../decide/copies/unsettled.ts';
+import { isHaStartRequested } from '../../decide/copies/ha-guard.ts';
+import { isHaSidOf, isSameKind, isTask } from '../../model/cluster/guest-kind.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import type { ClusterView, GuestDetail, Observation, PowerTask } from '../../model/cluster/observation.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { TaskListEntry } from '../../pve/api.ts';
+import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import type { ObserveInput } from '../input.ts';
+import { addDetails } from './view-details.ts';
+import { NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
+
+/** How many guests of a cluster are read in search of a guest's MAC addresses. Those with its name come first. */
+const SEARCH_MAX = 20;
+
+type Start = NonNullable<GuestDetail['start']>;
+
+/** A guest whose current copy runs alone needs no read. */
+export async function addOperatorChanges(
+  input: Pick<ObserveInput, 'inventory' | 'state' | 'focus'>,
+  observation: Observation,
+  deps: ReadonlyMap<string, ViewDeps>,
+): Promise<void> {
+  for (const guest of Object.values(input.inventory.guests)) {
+    if (observation.probes[guest.name] === undefined || input.focus?.has(guest.name) === false) continue;
+    const record = input.state.containers[guest.name];
+    const subject = { guest, observation, record };
+    // An original is read as soon as it is stopped, fails its checks, or has a later copy.
+    const original = record?.current?.epoch === 0 ? listedPlace(subject, record.current) : null;
+    if (original !== null && detailOfCopy(observation, original) === undefined) continue;
+    const { current, superseded } = copiesOf(guest, observation, record);
+    const running = superseded.filter((old) => detailOfCopy(observation, old)?.status === 'running');
+    if (current !== null && running.length > 0) {
+      await inCluster(current.cluster, (view, d) => addDetails(view, [current], d));
+      for (const old of isInService(subject, current) ? [] : running)
+        await inCluster(old.cluster, (view, d) => addStart(view, old, d));
+    }
+    const wanted = successorsToSeek(subject, current);
+    const kind = current ?? record?.current ?? {};
+    for (const cluster of wanted === null ? [] : clustersOf(guest, record))
+      await inCluster(cluster, (view, d) => {
+        const others = unprotectedGuests(view, input.inventory.guests, guest).filter(
+          (other) => isSameKind(other, kind) && (wanted === 'any' || other.status === 'running'),
+        );
+        return addDetails(view, others.slice(0, SEARCH_MAX), d);
+      });
+  }
+
+  async function inCluster(
+    name: string,
+    read: (view: ClusterView, d: ViewDeps) => Promise<void>,
+  ): Promise<void> {
+    const [view, d] = [observation.clusters[name], deps.get(name)];
+    if (view !== undefined && view.via !== null && d !== undefined) await read(view, d);
+  }
+}
+
+function unprotectedGuests(
+  { cluster, guests }: ClusterView,
+  entries: Readonly<Record<string, ProtectedGuest>>,
+  { name }: ProtectedGuest,
+): ClusterView['guests'] {
+  const taken = new Set(
+    Object.values(entries).flatMap((entry) => (entry.cluster === cluster ? [entry.vmid] : [])),
+  );
+  return guests
+    .filter(({ vmid, template }) => !template && !taken.has(vmid))
+    .toSorted((a, b) => Number(b.name === name) - Number(a.name === name) || b.vmid - a.vmid);
+}
+
+async function addStart(view: ClusterView, { node, vmid }: Copy, { api, signal }: ViewDeps): Promise<void> {
+  const options = { signal, timeoutMs: NODE_DEADLINE_MS };
+  let start: Start = { by: 'system' };
+  try {
+    if (!view.ha.some((entry) => isHaSidOf(entry.sid, vmid) && isHaStartRequested(entry)))
+      start = startOf(
+        ...(await Promise.all([
+          api.tasks(node, { vmid, since: 0 }, options),
+          api.nodePowerTasks(node, options),
+        ])),
+      );
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, signal);
+    start = { by: 'unknown' };
+  }
+  view.details = view.details.map((detail) =>
+    detail.node === node && detail.vmid === vmid ? { ...detail, start } : detail,
+  );
+}
+
+/**
+ * Who started a running guest, from its own tasks and its node's. `startall` starts each guest by a task of root@pam,
+ * so only the time tells such a start from an operator's. A backup starts a guest without a task.
+ */
+export function startOf(tasks: readonly TaskListEntry[], ofNode: readonly PowerTask[]): Start {
+  const [last] = tasks
+    .filter((task) => isTask(task, 'start') || (task.ours && isTask(task, 'stop', 'shutdown')))
+    .toSorted((a, b) => b.startedAt - a.startedAt);
+  if (last === undefined || last.ours) return { by: 'system' };
+  const [boot] = ofNode
+    .filter(({ type }) => type === 'startall')
+    .toSorted((a, b) => b.startedAt - a.startedAt);
+  const isAfterBoot = boot === undefined || last.startedAt > (boot.endedAt ?? Infinity);
+  return isAfterBoot ? { by: 'operator', at: last.startedAt } : { by: 'system' };
+}

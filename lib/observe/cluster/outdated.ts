@@ -1,0 +1,117 @@
+/** Marks the views that lack a current copy that the state has recorded. Read-only. */
+import { findOutdatedEntries } from '../../decide/copies/outdated-view.ts';
+import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import type { Copy } from '../../model/decision.ts';
+import { diskContent, isTask } from '../../model/cluster/guest-kind.ts';
+import { guestsAt } from '../../model/cluster/guest-lookup.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import type { OutdatedEntry } from '../../model/cluster/outdated-view.ts';
+import type { TaskListEntry } from '../../pve/api.ts';
+import { isSuccessStatus } from '../../pve/replies/guest.ts';
+import type { ObserveInput } from '../input.ts';
+import { areDisksHidden } from './old-disks.ts';
+import { NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
+
+type OutdatedContext = Pick<ObserveInput, 'inventory' | 'state'>;
+
+/** Marks the views based on their guest lists, so that the next reads cover the recorded copies. */
+export function suspectOutdated(context: OutdatedContext, observation: Observation): void {
+  for (const view of Object.values(observation.clusters))
+    setOutdated(view, findOutdatedEntries(view, { ...context, observation }));
+}
+
+/** Marks the views again when all configs have been read, and leaves out the copies that an operator has removed. */
+export async function confirmOutdated(
+  context: OutdatedContext,
+  observation: Observation,
+  deps: ReadonlyMap<string, ViewDeps>,
+): Promise<void> {
+  for (const [name, d] of deps) {
+    const view = observation.clusters[name];
+    if (view === undefined) continue;
+    const suspects = findOutdatedEntries(view, { ...context, observation });
+    const [entries] = await Promise.all([
+      Promise.all(suspects.map((entry) => confirmEntry(view, entry, d))),
+      addQdevice(view, context, d),
+    ]);
+    setOutdated(view, entries.flat());
+  }
+}
+
+function setOutdated(view: ClusterView, entries: OutdatedEntry[]): void {
+  if (entries.length > 0) view.outdated = entries;
+  else delete view.outdated;
+}
+
+/** The entry with its disks; none if the copy was removed. If that can't be read, the entry stays. */
+async function confirmEntry(
+  view: ClusterView,
+  entry: OutdatedEntry,
+  deps: ViewDeps,
+): Promise<OutdatedEntry[]> {
+  const { copy } = entry;
+  if (entry.cause === 'missed' || !apiResponds(view, copy.node)) return [entry];
+  try {
+    if (await wasDestroyed(copy, deps)) return [];
+    const disks = await disksOf(view, copy, deps);
+    if (disks !== null && disks.length > 0) return [{ ...entry, disks }];
+    // An older config at the copy's vmid must never be mistaken for the copy's own.
+    return disks === null || guestsAt(view, copy.vmid).length > 0 ? [entry] : [];
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, deps.signal);
+    return [entry];
+  }
+}
+
+/**
+ * The volumes with the copy's vmid on its node; null: the token can't see them (true of the token that `init` creates).
+ */
+async function disksOf(
+  { storages }: ClusterView,
+  copy: Copy,
+  { api, signal }: ViewDeps,
+): Promise<string[] | null> {
+  const options = { signal, timeoutMs: NODE_DEADLINE_MS };
+  const here = storages.filter(
+    ({ node, content }) => node === copy.node && content.includes(diskContent(copy)),
+  );
+  const privileges = await api.inspect.privileges(options);
+  // A node that has just booted has not reported its storages yet.
+  if (
+    here.length === 0 ||
+    here.some(({ storage, active }) => !active || areDisksHidden(privileges, storage, copy.vmid))
+  )
+    return null;
+  const lists = await Promise.all(
+    here.map(({ storage }) => api.volumes(copy.node, storage, copy.vmid, options)),
+  );
+  return lists.flat().map(({ volid }) => volid);
+}
+
+/** Whether the guest at the copy's vmid was destroyed, or overwritten by an operator's restore, since the copy took over. */
+async function wasDestroyed({ node, vmid, since }: Copy, { api, signal }: ViewDeps): Promise<boolean> {
+  const tasks = await api.tasks(node, { vmid, since }, { signal, timeoutMs: NODE_DEADLINE_MS });
+  const isReplaced = (task: TaskListEntry): boolean => !task.ours && isTask(task, 'restore');
+  return tasks.some(
+    (task) => (isReplaced(task) || isTask(task, 'destroy')) && isSuccessStatus(task.exitstatus),
+  );
+}
+
+/** Reads once per outage whether a QDevice votes. `fence on` needs that later, when no node can be queried. */
+async function addQdevice(
+  view: ClusterView,
+  { state }: OutdatedContext,
+  { api, signal }: ViewDeps,
+): Promise<void> {
+  const { cluster, nodes, quorate } = view;
+  // Proxmox VE supports a QDevice only with an even number of nodes.
+  if (!quorate || nodes.length % 2 === 1 || nodes.every(({ online }) => online)) return;
+  try {
+    view.hasQdevice =
+      state.clusters[cluster]?.hasQdevice ??
+      (await api.inspect.qdevice({ signal, timeoutMs: NODE_DEADLINE_MS })) !== null;
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, signal);
+  }
+}

@@ -1,0 +1,42 @@
+/** Uses a root shell on a node to read facts that the API does not provide. Read-only. */
+import * as z from 'zod';
+import { AutostartGuest } from '../../model/cluster/two-node.ts';
+import type { ShellCommand } from '../../model/runtime.ts';
+import { plainText } from '../../util/text.ts';
+import type { ViewDeps } from '../cluster/view.ts';
+
+export type ShellReadDeps = Pick<ViewDeps, 'cluster' | 'runtime' | 'signal'>;
+
+export interface NodeAddress {
+  readonly node: string;
+  readonly host: string;
+}
+
+/**
+ * Lists the guests that start with the node, according to its own configs; null: the command failed, or a line of its
+ * output can't be parsed.
+ */
+export async function readAutostartGuests(
+  deps: ShellReadDeps,
+  at: NodeAddress,
+): Promise<AutostartGuest[] | null> {
+  const reply = await shellOutput(deps, at, { kind: 'list-onboot' });
+  if (reply === null) return null;
+  const lines = reply.split('\n').filter((line) => line.trim() !== '');
+  const guests = lines.map((line) => {
+    const [, kindLabel, vmid, name = ''] = /^(CT|VM) (\d+) \((.*)\)$/.exec(line.trim()) ?? [];
+    return { type: kindLabel === 'VM' ? 'qemu' : 'lxc', vmid: Number(vmid), name: plainText(name, 80) };
+  });
+  return z.array(AutostartGuest).safeParse(guests).data ?? null;
+}
+
+/** The output of a command in the node's root shell; null: there is no shell, or the command failed. */
+export async function shellOutput(
+  { cluster: { shell }, runtime, signal }: ShellReadDeps,
+  { node, host }: NodeAddress,
+  order: ShellCommand,
+): Promise<string | null> {
+  if (shell === null) return null;
+  const reply = await runtime.shell({ shell, node, host, order, signal });
+  return reply.kind === 'ended' && reply.exitCode === 0 ? reply.output : null;
+}

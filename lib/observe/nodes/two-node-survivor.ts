@@ -1,0 +1,139 @@
+/**
+ * Reads the view from the survivor of a two-node cluster, if its expected votes may be lowered. Without a QDevice it
+ * has no quorum. Read-only.
+ */
+import { labelWithName } from '../../model/rehearsal.ts';
+import { outdatedConfigsText, whyNeverLowerVotes, type SurvivorFacts } from '../../decide/nodes/two-node.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import { QDEVICE_STOPPED_MARKER } from '../../model/cluster/two-node.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { State } from '../../model/state/state.ts';
+import { listed } from '../../util/text.ts';
+import { NODE_DEADLINE_MS, viewThrough, type ViewDeps } from '../cluster/view.ts';
+import { hostIn } from '../../util/url.ts';
+import { shellOutput, readAutostartGuests } from './shell-reads.ts';
+import { viewOfLoneBootedNode } from './booted-alone.ts';
+
+interface SurvivorContext {
+  readonly inventory: Pick<Inventory, 'guests'>;
+  readonly state: State;
+}
+
+/**
+ * The view through that node, marked `leftAlone`, if the inventory sets `lowerVotes: after-fence`. Otherwise
+ * `unreachableView`, with the reason if known.
+ */
+export async function viewOfSurvivor(
+  unreachableView: ClusterView,
+  deps: ViewDeps,
+  context: SurvivorContext,
+): Promise<ClusterView> {
+  if (unreachableView.via !== null || unreachableView.standalone) return unreachableView;
+  const [survivorEndpoint, second] = unreachableView.endpoints.filter(({ ok }) => ok);
+  if (second !== undefined) return { ...unreachableView, problems: partitionProblems(unreachableView) };
+  if (survivorEndpoint === undefined) return viewOfLoneBootedNode(unreachableView, deps, context.state);
+  if (deps.cluster.lowerVotes === undefined) return unreachableView;
+  return viewThroughSurvivor(unreachableView, survivorEndpoint.endpoint, deps, context);
+}
+
+/**
+ * The problems of the view. If several nodes respond and each sees only itself, the network between them has failed and
+ * not a node, and the problem reports that.
+ */
+export function partitionProblems({ endpoints, problems }: ClusterView): string[] {
+  const responding = endpoints.filter(({ ok }) => ok);
+  const names = [...new Set(responding.flatMap(({ node }) => node ?? []))].toSorted();
+  const isPartitioned = responding.every(({ node, online }) => online.every((name) => name === node));
+  if (!isPartitioned || names.length < 2) return problems;
+  const where = names.length === 2 ? 'the cable between them' : 'the network between them';
+  return [`${listed(names)} cannot reach each other, so none of them has quorum; check ${where}`];
+}
+
+/**
+ * Marks the view if ProxWarden runs on a node of a two-node cluster. Without a QDevice neither node can determine which
+ * of them has failed: with `two_node: 1` both have quorum.
+ */
+export async function markHostOnClusterNode(
+  view: ClusterView,
+  { api, runtime, signal }: ViewDeps,
+): Promise<void> {
+  if (!view.quorate || view.nodes.length !== 2 || view.nodes.every(({ online }) => online)) return;
+  const addresses = (await runtime.machine?.())?.addresses ?? [];
+  if (!view.nodes.some(({ ip }) => ip != null && addresses.includes(ip))) return;
+  try {
+    if ((await api.inspect.qdevice({ signal, timeoutMs: NODE_DEADLINE_MS })) !== null) return;
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, signal);
+  }
+  view.runnerOnOne = true;
+}
+
+async function viewThroughSurvivor(
+  unreachableView: ClusterView,
+  endpoint: string,
+  deps: ViewDeps,
+  { inventory, state }: SurvivorContext,
+): Promise<ClusterView> {
+  const { api, cluster, runtime, signal } = deps;
+  const options = { signal, timeoutMs: NODE_DEADLINE_MS };
+  const seen = await api.endpointView(endpoint, options);
+  const { node, nodes } = seen;
+  const other = nodes.find(({ name }) => name !== node);
+  if (!seen.ok || seen.quorate || node === null || nodes.length !== 2 || other?.online !== false)
+    return unreachableView;
+  api.useEndpoint(endpoint);
+  try {
+    const host = nodes.find(({ name }) => name === node)?.ip ?? hostIn(endpoint);
+    const [view, greeting] = await Promise.all([
+      viewThrough(deps, seen),
+      shellOutput(deps, { node, host }, { kind: 'greet' }),
+    ]);
+    const guests = view.guests.filter((guest) => guest.node === node);
+    const [bootedAt, votes, device, macs] = await Promise.all([
+      api.inspect.bootedAt(node, options),
+      api.inspect.votes(options),
+      api.inspect.qdevice(options),
+      Promise.all(guests.map((guest) => api.inspect.macsOf(guest, options))),
+    ]);
+    const isQdeviceStopped = greeting?.includes(QDEVICE_STOPPED_MARKER) === true;
+    const survivor: SurvivorFacts = {
+      cluster: cluster.name,
+      node,
+      other: other.name,
+      bootedAt,
+      votes: Object.values(votes).reduce((sum, vote) => sum + vote, 0),
+      device: device !== null ? 'silent' : isQdeviceStopped ? 'unheard' : 'none',
+      guests: guests.map(({ type, vmid, name }, index) => ({
+        name: labelWithName({ type, vmid, name }),
+        macs: macs[index] ?? [],
+      })),
+    };
+    const refusal = whyNeverLowerVotes(survivor, {
+      inventory,
+      state,
+      machine: (await runtime.machine?.()) ?? { addresses: [], macs: [] },
+      addresses: nodes.flatMap(({ ip }) => ip ?? []),
+      now: runtime.clock.now(),
+    });
+    if (refusal === null)
+      return {
+        ...view,
+        endpoints: unreachableView.endpoints,
+        quorate: false,
+        problems: [`${node} has no quorum without ${other.name}`],
+        leftAlone: { node, other: other.name, bootedAt },
+      };
+    const booted = refusal.old ? await viewOfLoneBootedNode(unreachableView, deps, state) : unreachableView;
+    if (booted.bootedAlone !== undefined) return booted;
+    const starts = refusal.old ? await readAutostartGuests(deps, { node, host }) : null;
+    const more = refusal.old ? `, ${outdatedConfigsText(node, starts?.map(labelWithName) ?? null)}` : '';
+    return {
+      ...unreachableView,
+      problems: [`${node} has no quorum without ${other.name}, and ${refusal.why}${more}`],
+    };
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, signal);
+    return { ...unreachableView, problems: [...unreachableView.problems, messageOf(error)] };
+  }
+}
