@@ -6,7 +6,7 @@
  */
 import { build } from 'esbuild';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { isBuilt, node } from './built.ts';
 
 function walk(dir: string): string[] {
@@ -23,13 +23,13 @@ const flags = process.argv.slice(2).filter((a) => a.startsWith('-') && a !== '--
  * cache. In the other files, the few tests that need one are skipped if it is missing.
  */
 const REST =
-  /^test\/(act\/(ask-agent|ask-copy|ask-vm|root-shell)|ci\/release|e2e\/(deb|git-install|init-shapes|newcomer-installs)|phone\/ntfy|tell\/report\/page)\./;
+  /^test\/(act\/root-shell|drill\/(agent-check|isolated-checks)|shell\/check-vm-copy|ci\/release|e2e\/(deb|git-install|init-shapes|newcomer-installs)|phone\/ntfy|tell\/report\/page)\./;
 /** Skipped by `--fast`, which also runs only a sample of the scenarios and kill points (PROXWARDEN_TESTS). */
 const SLOW = [
   /^test\/(ci|contract|fuzz|random|real|waits)\//,
   /^test\/e2e\/(?!cli\.)/,
   /^test\/(doctor\/(audit|faults|truth)|scenarios\/(batch|clusters|lost|overlap|own-time|rehearse|removal|runners|slow-api|standby-runners|two-copies|typed)|state\/(crowd|cut))\./,
-  /^test\/(act\/(backups|broken-disk|failover|fence-agent|guard|pct|reconcile)|cli\/init[\w-]*|security\/install|docs\/(runbook|commands))\./,
+  /^test\/(act\/(backups|broken-disk|failover\/failover|original\/ha-guard|copy\/restore\/pct|run\/reconcile)|fence\/agent|cli\/init[\w-]*|security\/install|docs\/(runbook|commands))\./,
 ];
 function isSelected(file: string): boolean {
   if (words.length > 0) return words.some((word) => file.includes(word));
@@ -68,7 +68,7 @@ function entries(): string[] {
   const groups = new Map<string, string[]>();
   for (const file of files) {
     const place = LONGEST.indexOf(file);
-    const folder = `${LONG.test(file) ? 'long' : 'short'}-${dirname(file).replaceAll('/', '-')}`;
+    const folder = `${LONG.test(file) ? 'long' : 'short'}-${/^test\/([^/]+)\//.exec(file)?.[1] ?? 'top'}`;
     const name = place === -1 ? folder : String(place);
     groups.set(name, [...(groups.get(name) ?? []), file]);
   }

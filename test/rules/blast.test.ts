@@ -292,7 +292,7 @@ function sourcesWith(word: string): string[] {
     .toSorted();
 }
 
-// The drivers of automatic code can't switch on (test/act/fence-plugs.test.ts). A scenario fails when a plug is switched on by
+// The drivers of automatic code can't switch on (test/fence/plugs.test.ts). A scenario fails when a plug is switched on by
 // anything but these commands (test/scenarios/harness/rules.ts). And only these commands can reach the other functions.
 test('rule 5, limited damage: only the operator commands `fence on NODE` and `rehearse NODE`, and a button on the phone, power a node on', () => {
   const cycle = 'lib/features/phone/act/power-cycle.ts';

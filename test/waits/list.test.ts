@@ -41,7 +41,7 @@ const regular: Listed = {
 const ofRoot: Listed = {
   limit: 'files that only root can write',
   stop: 'ends at once',
-  tests: ['cli/folders.test.ts'],
+  tests: ['cli/directories.test.ts'],
 };
 const kernel: Listed = {
   limit: 'the kernel’s own files, which never wait',
@@ -75,7 +75,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
     'system/routes.test.ts',
   ),
   'lib/act/copy/start/start-gate.ts': poll('twelve seconds', SCENARIOS),
-  'lib/act/copy/start/verify.ts': poll('the guest’s verify time', 'act/failover.test.ts'),
+  'lib/act/copy/start/verify.ts': poll('the guest’s verify time', 'act/failover/failover.test.ts'),
   'lib/features/drill/act/wait-for-checks.ts': poll('the verify time, two minutes at least', SCENARIOS),
   'lib/features/drill/act/agent-check.ts': poll('twenty seconds for each program', SCENARIOS),
   'lib/act/operation/config-lock.ts': poll('75 seconds', SCENARIOS),
@@ -94,18 +94,18 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/act/fence/lower-votes.ts': poll('30 s', SCENARIOS),
   'lib/act/fence/manual-power.ts': poll(
     '15 s for a powered-off node to stop responding',
-    'act/fence-by-hand.test.ts',
+    'act/fence/manual-power.test.ts',
   ),
   'lib/act/run/watch-boot.ts': poll('15 min for a node to boot', SCENARIOS),
   'lib/act/fence/switch-power.ts': poll(
     '30 s for a switch, 4 min for a shutdown',
-    'act/fence.test.ts',
-    'act/fence-by-hand.test.ts',
+    'act/fence/fence.test.ts',
+    'act/fence/manual-power.test.ts',
   ),
   'lib/fence/plug.ts': deadline('the fence’s timeout', PEERS),
   'lib/act/fence/shared-attempt.ts': poll(
     'two minutes per driver of the running attempt',
-    'act/fence.test.ts',
+    'act/fence/fence.test.ts',
   ),
   'lib/fence/redfish.ts': deadline('the fence’s timeout', PEERS),
   'lib/act/operation/heartbeat.ts': {
@@ -120,19 +120,22 @@ const WAITS: Readonly<Record<string, Listed>> = {
   },
   'lib/act/operation/read-back.ts': poll(
     'a minute without a response, or a minute after the request',
-    'act/run-task.test.ts',
+    'act/operation/task.test.ts',
   ),
-  'lib/act/copy/restore/pct.ts': poll('until the task is listed, some seconds', 'act/pct.test.ts'),
+  'lib/act/copy/restore/pct.ts': poll(
+    'until the task is listed, some seconds',
+    'act/copy/restore/pct.test.ts',
+  ),
   'lib/act/original/busy-vm.ts': poll('the guest’s rebootGrace', SCENARIOS),
-  'lib/act/original/returned.ts': poll('a start in progress, about a minute', 'act/reconcile.test.ts'),
+  'lib/act/original/returned.ts': poll('a start in progress, about a minute', 'act/run/reconcile.test.ts'),
   'lib/act/copy/start/dependencies.ts': poll('half an hour', SCENARIOS),
   'lib/act/copy/start/boot-order.ts': poll('ten minutes', SCENARIOS),
   'lib/act/copy/start/start-order.ts': poll('ten minutes', SCENARIOS),
   'lib/act/operation/slot-signal.ts': poll(
     'as long as operations of this run continue; an hour for a slot',
-    'act/batch.test.ts',
+    'act/run/batch.test.ts',
   ),
-  'lib/cli/run/repeat.ts': poll('the value of --for, at most an hour', 'cli/again.test.ts'),
+  'lib/cli/run/repeat.ts': poll('the value of --for, at most an hour', 'cli/run/repeat.test.ts'),
   'lib/cli/session.ts': poll('a second', SCENARIOS),
   'lib/cli/terminal/watch.ts': {
     limit: 'none: interactive',
@@ -161,7 +164,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/system/limit-connections.ts': {
     limit: '100 ms, then the request is sent',
     stop: 'the call’s signal',
-    tests: ['few-connections.test.ts'],
+    tests: ['system/limit-connections.test.ts'],
   },
   'lib/system/dispatcher.ts': {
     limit: '3 s for a connection; the call’s deadline',
@@ -189,11 +192,11 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/features/setup/install/managed-files.ts': regular,
   'lib/system/service-paths.ts': ofRoot,
   'lib/inventory/read/files.ts': regular,
-  'lib/util/cache-file.ts': { ...regular, tests: [FILES, 'inventory/memo.test.ts'] },
+  'lib/util/cache-file.ts': { ...regular, tests: [FILES, 'inventory/cache.test.ts'] },
   'lib/inventory/program-digests.ts': {
     limit: 'programs that were found to be regular files',
     stop: 'ends at once',
-    tests: ['inventory/files.test.ts'],
+    tests: ['inventory/read/files.test.ts'],
   },
   'lib/inventory/secrets.ts': regular,
   'lib/lab/control/client.ts': deadline('15 s for an answer', PEERS),
@@ -208,18 +211,18 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/observe/checks/probe-pool.ts': {
     limit: 'a tenth of a second, as long as probes wait for a slot',
     stop: 'ends soon',
-    tests: ['observe/prober.test.ts'],
+    tests: ['observe/checks/probe-pool.test.ts'],
   },
-  'lib/observe/probes/fping.ts': deadline('the check’s timeout', PEERS, 'observe/probe-fping.test.ts'),
+  'lib/observe/probes/fping.ts': deadline('the check’s timeout', PEERS, 'observe/probes/fping.test.ts'),
   'lib/observe/probes/http-connect.ts': deadline('the check’s timeout', PEERS),
   'lib/observe/probes/http.ts': deadline('the check’s timeout', PEERS),
   'lib/observe/probes/lookup.ts': {
     limit: 'the check’s timeout; a pending lookup is abandoned',
     stop: 'the same',
-    tests: ['observe/probe-abort.test.ts'],
+    tests: ['observe/checks/probe-abort.test.ts'],
   },
   'lib/observe/probes/tcp.ts': deadline('the check’s timeout', PEERS),
-  'lib/observe/probes/ups.ts': deadline('the canary’s timeout', 'observe/ups.test.ts'),
+  'lib/observe/probes/ups.ts': deadline('the canary’s timeout', 'observe/probes/ups.test.ts'),
   'lib/observe/checks/check-timeouts.ts': deadline(
     'the check’s timeout, or until its node is known to be offline',
     PEERS,
@@ -227,12 +230,12 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/observe/checks/timeout-cache.ts': {
     limit: 'each request has a deadline; a target that just timed out gets 0.2 s',
     stop: 'the poll ends, and all its requests with it',
-    tests: ['observe/silences.test.ts'],
+    tests: ['observe/checks/timeout-cache.test.ts'],
   },
   'lib/observe/nodes/witness.ts': {
     limit: 'eight seconds for the result of another process’s query',
     stop: 'the sleep rejects',
-    tests: ['observe/witness.test.ts'],
+    tests: ['observe/nodes/witness.test.ts'],
   },
   'lib/pve/task.ts': poll('four hours for a task, a minute without its status', 'pve/task.test.ts'),
   'lib/pve/http/tickets.ts': deadline('the call’s deadline', PEERS),
@@ -246,7 +249,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/state/lock/lock.ts': {
     limit: '10 s, on pmxcfs 30 s; it is held for milliseconds',
     stop: 'ends soon',
-    tests: ['state/lock.test.ts'],
+    tests: ['state/lock/lock.test.ts'],
   },
   'lib/state/directory/mounts.ts': kernel,
   'lib/state/directory/pmxcfs.ts': {

@@ -9,7 +9,12 @@ import type { ClusterView, GuestView, Observation } from '../../model/cluster/ob
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { standbyVmids } from '../../model/copies/standby.ts';
 import { emptyGuestState } from '../../model/state/state.ts';
-import { clustersOf, entriesOnCopyVmids, isSameVmid, viewsOf } from '../../decide/copies/clusters-and-vmids.ts';
+import {
+  clustersOf,
+  entriesOnCopyVmids,
+  isSameVmid,
+  viewsOf,
+} from '../../decide/copies/clusters-and-vmids.ts';
 import { homeOf } from '../../decide/copies/home.ts';
 import { isStoppedCacheValid, isRunningCacheValid } from '../../decide/copies/read-cache.ts';
 import { readDueBackups } from '../backups/due-backups.ts';

@@ -12,7 +12,11 @@ import { FailedError, messageOf, rethrowIfResumable } from '../../../util/errors
 import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
 import { restoreWithRetry } from '../../backup/restore-with-retry.ts';
 import { verifyCopy } from '../start/verify.ts';
-import { beginManualOperation, endManualOperation, leaveToNextRun } from '../../operation/manual-operation.ts';
+import {
+  beginManualOperation,
+  endManualOperation,
+  leaveToNextRun,
+} from '../../operation/manual-operation.ts';
 import type { ActContext } from '../../operation/context.ts';
 import type { AttemptCopy } from './restore-once.ts';
 import { setOnboot } from '../final-steps.ts';
