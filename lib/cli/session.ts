@@ -6,6 +6,7 @@ import { findWorldWritable } from '../inventory/read/files.ts';
 import { openCachedInventory, type OpenedInventory } from '../inventory/cache.ts';
 import { closestMatch, InventoryError } from '../inventory/problems.ts';
 import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
+import { onHost } from '../model/inventory/mutual.ts';
 import type { ActContext } from '../act/operation/context.ts';
 import { SlotSignal } from '../act/operation/slot-signal.ts';
 import { withOneWitnessQuery } from '../observe/nodes/witness.ts';
@@ -13,6 +14,7 @@ import { withGuestProbes } from '../observe/checks/guest-probes.ts';
 import { createTimeoutCache } from '../observe/checks/timeout-cache.ts';
 import { openOperations } from '../state/operations.ts';
 import { stateLocation } from '../state/directory/location.ts';
+import { thisProcess } from '../state/lock/owner.ts';
 import { openState } from '../state/store.ts';
 import { isTransition, type Event, type Reporter } from '../model/events.ts';
 import { createDelayedNotices } from '../tell/notify/delayed-notices.ts';
@@ -33,7 +35,12 @@ import { getOwn } from '../util/lists.ts';
 export async function openInventory(args: CommonArgs, invocation: Invocation): Promise<Inventory> {
   const { inventory, saveCache } = await openInventoryFromArgs(args, invocation);
   saveCache();
-  return inventory;
+  return onThisHost(inventory, invocation);
+}
+
+/** This is not part of loading, since the cached inventory and its digest are the same on every host. */
+function onThisHost(inventory: Inventory, { runtime }: Invocation): Inventory {
+  return onHost(inventory, (runtime.runner?.self ?? thisProcess()).host);
 }
 
 /**
@@ -43,7 +50,7 @@ export async function openInventory(args: CommonArgs, invocation: Invocation): P
 export async function openInventoryOrFallback(args: CommonArgs, invocation: Invocation): Promise<Inventory> {
   const { inventory, broken } = await openEffectiveInventory(args, invocation);
   warnIfBroken(broken, invocation);
-  return inventory;
+  return onThisHost(inventory, invocation);
 }
 
 function warnIfBroken(broken: InventoryError | null, { io }: Invocation): void {
@@ -137,10 +144,11 @@ export async function openSession(
   options: { steps?: boolean; lenient?: boolean; despiteBroken?: boolean; quiet?: boolean } = {},
 ): Promise<Session> {
   const { runtime, io, signal } = invocation;
-  const { inventory, saveCache, broken, opened } =
+  const { saveCache, broken, opened, ...loaded } =
     options.despiteBroken === true
       ? await openEffectiveInventory(args, invocation)
       : { ...(await openInventoryFromArgs(args, invocation)), broken: null, opened: null };
+  const inventory = onThisHost(loaded.inventory, invocation);
   // Runs report the whole problem at their end.
   if (options.steps !== true) warnIfBroken(broken, invocation);
   if (Object.keys(inventory.guests).length >= LARGE_FLEET) setFlagsFromString(LOW_MEMORY_V8_FLAG);

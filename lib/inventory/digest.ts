@@ -5,11 +5,11 @@ import type { Inventory } from '../model/inventory/inventory.ts';
 
 /** The SHA-256 (hexadecimal) of the resolved inventory. The locations of its entries (file, line) are ignored. */
 export function inventoryDigest(
-  inventory: Pick<Inventory, 'dir' | 'clusters' | 'guests' | 'limits' | 'keepApart'>,
+  inventory: Pick<Inventory, 'dir' | 'clusters' | 'guests' | 'mutual' | 'limits' | 'keepApart'>,
 ): string {
-  const { clusters, guests, limits, keepApart } = inventory;
+  const { clusters, guests, mutual, limits, keepApart } = inventory;
   const text = canonicalJson(
-    { clusters: withoutLocations(clusters), containers: withoutLocations(guests), limits, keepApart },
+    { clusters: withoutLocations(clusters), containers: withoutLocations(guests), mutual, limits, keepApart },
     inventory.dir + sep,
   );
   return createHash('sha256').update(text).digest('hex');

@@ -104,7 +104,7 @@ export function assembleInventory(
 function resolve(
   parts: readonly ParsedFile[],
   context: ResolveContext,
-): Pick<Inventory, 'clusters' | 'guests' | 'limits' | 'keepApart' | 'notify' | 'heartbeat'> {
+): Pick<Inventory, 'clusters' | 'guests' | 'mutual' | 'limits' | 'keepApart' | 'notify' | 'heartbeat'> {
   const claims = new VmidClaims(context.report);
   claims.claimOriginals(parts);
   const clusters = withPairs(resolveClusters(parts, context), parts, context);
@@ -115,6 +115,7 @@ function resolve(
   return {
     clusters: clusters.byName,
     guests,
+    ...(clusters.mutual === undefined ? {} : { mutual: clusters.mutual }),
     limits: resolveLimits(parts, context),
     keepApart: resolveKeepApart(parts, context),
     notify: resolveNotify(parts, context),

@@ -11,6 +11,7 @@ const NAMES: Readonly<Record<Combination[keyof Combination], string>> = {
   cluster: 'a node of the same cluster',
   separate: '[another cluster or stand-alone node](standalone.md)',
   pair: 'the other node of an [automatic pair](standalone.md#automatic-pair)',
+  mutual: 'the other node of a [mutual pair](how-it-works.md#mutual-pair)',
   lxc: 'container',
   qemu: 'VM',
   'new-vmid': '`new-vmid`',

@@ -2,7 +2,7 @@
 import { closestMatch, type YamlPath } from '../problems.ts';
 import { wasRejected, type ParsedFile } from '../read/parsed-file.ts';
 import { sourceLocation, type ProblemCollector } from './problem-collector.ts';
-import type { Cluster, Credentials, NodeConfig } from '../../model/inventory/inventory.ts';
+import type { Cluster, Credentials, MutualPair, NodeConfig } from '../../model/inventory/inventory.ts';
 import type { ProbeSpec } from '../../model/inventory/probe.ts';
 import {
   type ResolveContext,
@@ -17,6 +17,7 @@ export interface ResolvedClusters {
   readonly byName: Readonly<Record<string, Cluster>>;
   /** By cluster: the file with its `api` (usable or not). That file's defaults are the cluster's. */
   readonly mainFiles: ReadonlyMap<string, ParsedFile>;
+  readonly mutual?: MutualPair | undefined;
 }
 
 /** Resolves the clusters of all files, and reports their problems. */

@@ -8,6 +8,7 @@ export function topologyOf(
   { cluster }: Target,
   { clusters }: GuestResolveContext,
 ): Combination['topology'] {
+  if (clusters.mutual !== undefined) return 'mutual';
   if (cluster === home) return 'cluster';
   return clusters.byName[home]?.pair?.peer.cluster === cluster ? 'pair' : 'separate';
 }

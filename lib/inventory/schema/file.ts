@@ -160,10 +160,17 @@ export const InventoryFile = f.strict({
         .length(2)
         .describe('The `cluster` names of the two stand-alone nodes. Required.')
         .meta({ written: [['pve1', 'pve2']] }),
+      mutual: z
+        .boolean()
+        .optional()
+        .describe(
+          'ProxWarden runs on both nodes, and each protects the other. A node failure needs one confirmation, and plugs are optional. Default false.',
+        ),
       acceptRisk: z
         .enum(['unseen-power-on'])
+        .optional()
         .describe(
-          'Accepts that a fenced node starts its old guests if it is powered on while ProxWarden is down or cannot reach it. Required.',
+          'Accepts that a fenced node starts its old guests if it is powered on while ProxWarden is down or cannot reach it. Required without `mutual`.',
         ),
       plugsRestoreLastState: z
         .boolean()
@@ -174,7 +181,7 @@ export const InventoryFile = f.strict({
     })
     .optional()
     .describe(
-      'Enables automatic failover between two stand-alone nodes with plugs. An unresponsive node is fenced only if the other node cannot reach it either.',
+      'Two stand-alone nodes that take each other’s guests. Without `mutual`, ProxWarden runs on a third machine, and fences an unresponsive node with its plug if the other node cannot reach it either.',
     ),
   keepApart: z
     .record(f.guestName, z.array(f.guestName).min(2).max(100))

@@ -7,7 +7,7 @@ import type { ProtectedGuest } from './inventory.ts';
 
 export interface Combination {
   /** Where the target is. `separate`: in another cluster or on another stand-alone node, outside a `pair`. */
-  readonly topology: 'cluster' | 'separate' | 'pair';
+  readonly topology: 'cluster' | 'separate' | 'pair' | 'mutual';
   readonly kind: GuestKind;
   readonly identity: ProtectedGuest['failover']['identity'];
   readonly source: 'backup' | 'standby';
@@ -25,6 +25,7 @@ export const SUPPORTED: readonly Row[] = [
     identity: ['new-vmid'],
     source: ['backup', 'standby'],
   },
+  { topology: ['mutual'], kind: ['lxc', 'qemu'], identity: ['new-vmid'], source: ['backup'] },
 ];
 
 /** In the order in which a message names them. */
@@ -40,6 +41,7 @@ const PHRASES: Readonly<Record<Combination[keyof Combination], string>> = {
   cluster: 'a target in the same cluster',
   separate: 'a target in another cluster',
   pair: 'an automatic pair',
+  mutual: 'a mutual pair',
 };
 
 /** Why no supported combination has these values; null: one has. The inventory, for example, does not show the kind. */

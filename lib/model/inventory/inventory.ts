@@ -67,6 +67,13 @@ export interface PairMember {
   readonly plugsRestoreLastState: boolean;
 }
 
+/** Two stand-alone nodes that protect each other. Neither has `pair`, so neither is ever fenced unattended. */
+export interface MutualPair {
+  readonly nodes: readonly [Target, Target];
+  /** The node on which this process runs (`onHost`); undefined: neither, or the inventory was only loaded. */
+  readonly own?: Target | undefined;
+}
+
 /** A node that a guest may fail over to. `cluster` is the guest's own unless the inventory has `cluster/node`. */
 export interface Target {
   readonly cluster: string;
@@ -231,6 +238,8 @@ export interface Inventory {
   readonly digest: string;
   readonly clusters: Readonly<Record<string, Cluster>>;
   readonly guests: Readonly<Record<string, ProtectedGuest>>;
+  /** If set, the inventory has no other clusters. */
+  readonly mutual?: MutualPair | undefined;
   readonly limits: Limits;
   /** Guest names by group. No two guests of a group are placed on the same node. */
   readonly keepApart: Readonly<Record<string, readonly string[]>>;
