@@ -187,6 +187,7 @@ function addBackup(world: World, backup: BackupSpec): void {
     unfinished: backup.unfinished ?? false,
     truncated: backup.truncated ?? false,
     chunk: null,
+    lockedBy: new Set(),
     firewall: guest?.firewall,
     config: archivedConfig(
       kind,

@@ -16,6 +16,8 @@ import { Pmxcfs } from './cluster/pmxcfs.ts';
 import { startGuests } from './cluster/start-all.ts';
 import { vzdumpJobs } from './api/storage/vzdump.ts';
 import { Statd } from './cluster/statd.ts';
+import { runScheduler } from './storage/scheduler.ts';
+import { expireLocksAtBoot, expireLocksLater, releaseLocks } from './storage/snapshot-locks.ts';
 import { Storages } from './storage/storage.ts';
 import { Tasks } from './tasks.ts';
 import type { LabOptions } from './types.ts';
@@ -81,12 +83,19 @@ export function createWorld(options: LabOptions): World {
     statd.lost(node);
     takeBacklog(world, node);
     world.tasks.killNode(node);
+    expireLocksLater(world, node);
     vzdumpJobs(world).nodeLost(node);
     world.locks.nodeLost(node);
     guests.nodeLost(node);
   };
-  world.nodes.onBooted = (node) => startGuests(world, node);
-  world.tasks.onKill = (task) => vzdumpJobs(world).killed(task);
+  world.nodes.onBooted = (node) => {
+    expireLocksAtBoot(world, node);
+    startGuests(world, node);
+  };
+  world.tasks.onKill = (task) => {
+    releaseLocks(world, task);
+    vzdumpJobs(world).killed(task);
+  };
   const noteQuorum = (): void =>
     world.cfs.setQuorate(world.nodes.standalone ? null : world.nodes.statuses().some((n) => n.quorate));
   noteQuorum();
@@ -100,5 +109,6 @@ export function createWorld(options: LabOptions): World {
     watchdog.look();
   };
   followHosts(world);
+  if ((spec.scheduler ?? false) !== false) runScheduler(world);
   return world;
 }

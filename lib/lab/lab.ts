@@ -183,7 +183,7 @@ export class Lab implements LabControl {
   /** For faults of storages and backup servers, and for volumes that root creates. */
   get storages(): Pick<
     Storages,
-    'servers' | 'spoilChunk' | 'misread' | 'killTar' | 'notesOf' | 'addDisk' | 'harmed'
+    'servers' | 'spoilChunk' | 'misread' | 'killTar' | 'notesOf' | 'addDisk' | 'harmed' | 'restores'
   > {
     return this.#world.storages;
   }

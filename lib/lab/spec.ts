@@ -105,14 +105,16 @@ export interface BackupJobSpec {
   readonly id: string;
   readonly storage: string;
   readonly schedule: string;
-  readonly vmids?: readonly number[];
+  readonly vmids?: readonly number[] | undefined;
   /** Guests excluded from `all`. */
-  readonly exclude?: readonly number[];
+  readonly exclude?: readonly number[] | undefined;
   readonly enabled?: boolean;
   /** Only guests on this node. */
   readonly node?: string | undefined;
   /** `{ 'keep-last': 3 }` */
-  readonly prune?: Readonly<Record<string, number>>;
+  readonly prune?: Readonly<Record<string, number>> | undefined;
+  /** Its other settings, as the API takes them: `{ 'pbs-change-detection-mode': 'metadata' }`. */
+  readonly options?: Readonly<Record<string, string>> | undefined;
 }
 
 export interface BackupSpec {
@@ -246,6 +248,8 @@ export interface WorldSpec {
   readonly mappings?: readonly MappingSpec[];
   readonly backups?: readonly BackupSpec[];
   readonly jobs?: readonly BackupJobSpec[];
+  /** The nodes run the jobs on schedule. `quiet`: their backups cause no events. Default: the jobs are only listed. */
+  readonly scheduler?: boolean | 'quiet';
   /** Pools in addition to those that guests refer to. */
   readonly pools?: readonly string[];
   /** The vmids that have a storage replication job. */

@@ -217,7 +217,7 @@ test('a backup in snapshot mode does not fall back on thin storage', async () =>
   assert.ok(log.includes('INFO: backup mode: snapshot'));
 });
 
-test('a storage at its retention limit refuses a backup with remove=0, and prunes the oldest unprotected ones with remove=1', async () => {
+test('a storage at its retention limit refuses a backup with remove=0, and prunes with remove=1', async () => {
   const b = bench();
   const dump = (remove: number) =>
     b.task('pve1', 'POST', '/nodes/pve1/vzdump', { vmid: 101, storage: 'small', mode: 'snapshot', remove });
@@ -233,7 +233,7 @@ test('a storage at its retention limit refuses a backup with remove=0, and prune
   );
   assert.equal((await dump(1)).exitstatus, 'OK');
   const left = (await content(b, 'small')).map((entry) => entry['volid']);
-  assert.equal(left.length, 2);
+  assert.equal(left.length, 1, 'keep-last has already kept a backup of this day');
   assert.ok(!left.includes(oldest));
 });
 

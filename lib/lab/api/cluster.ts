@@ -154,8 +154,15 @@ function fingerprintOf(world: World, name: string): string {
 
 function clusterTasks({ world, caller, node: viewer }: Call): unknown {
   const online = world.nodes.onlineFor(viewer);
+  const listed = new Map<string, number>();
   return visibleTasks(world, caller)
-    .slice(0, 25 * world.nodes.all().length)
+    .filter((task) => {
+      // Each node keeps its running tasks, and 25 finished ones (Proxmox's source).
+      if (world.tasks.isRunning(task)) return true;
+      const count = (listed.get(task.node) ?? 0) + 1;
+      listed.set(task.node, count);
+      return count <= 25;
+    })
     .map((task) => {
       // For a task whose node failed, the other nodes keep showing the state from when it started.
       if (task.exitstatus === 'unexpected status' && !online.has(task.node)) return taskEntry(task, true);

@@ -34,6 +34,10 @@ export class Filling {
     this.#disks = disks;
     this.#totalMs = seconds * 1000;
     for (const disk of disks) world.storages.filling.set(disk, () => this.#writtenMs() / this.#totalMs);
+    const { node, id } = worker.task;
+    const total = disks.reduce((sum, { content }) => sum + content.usedMiB * 1_048_576, 0);
+    const bytes = (): number => Math.round((total * this.#writtenMs()) / this.#totalMs);
+    world.storages.restores.push({ node, vmid: Number(id), at: world.core.now(), bytes });
   }
 
   /** Writes half of the data. Returns the error of the write that ran out of space, or null if everything fit. */

@@ -4,6 +4,8 @@ import type { Core } from '../core.ts';
 import { InputError } from '../../util/errors.ts';
 import { ApiError } from '../api/http.ts';
 import { BackupServers, repository } from './backup-server.ts';
+import { sharedSize } from './chunks.ts';
+import type { Task } from '../tasks.ts';
 import type { Kind } from '../guests/kind.ts';
 import { type ChunkTrouble } from './pbs.ts';
 import { asSeen, type SharedArchives } from './shared-archives.ts';
@@ -50,6 +52,10 @@ export interface Archive {
   readonly truncated: boolean | 'header';
   /** For a pbs: the fault of one of its chunks; null: none. */
   chunk: ChunkTrouble | null;
+  /** For a pbs: what records the changes since this snapshot, such as a dirty bitmap. */
+  readonly tracker?: string | undefined;
+  /** For a pbs: the tasks that hold its lock. */
+  readonly lockedBy: Set<Task>;
   readonly config: string;
   /** The guest's firewall file, if it had one. */
   readonly firewall?: string | undefined;
@@ -80,6 +86,13 @@ export class Storages {
   disks: Disk[] = [];
   /** For disks being restored: the fraction of their content that has reached the storage. */
   readonly filling = new WeakMap<Disk, () => number>();
+  /** Every restore, with the bytes that it has written so far. */
+  readonly restores: {
+    readonly node: string;
+    readonly vmid: number;
+    readonly at: number;
+    bytes(): number;
+  }[] = [];
   /** The guests that a full thin pool has damaged. */
   readonly harmed: { readonly node: string; readonly storage: string; readonly vmid: number }[] = [];
   #archives: Archive[] = [];
@@ -242,8 +255,9 @@ export class Storages {
     const here = (volume: { storage: string; node: string | null }): boolean =>
       volume.storage === storage.id && (volume.node === null || volume.node === node);
     const disks = this.disks.filter(here).reduce((sum, disk) => sum + taken(disk) * MIB, 0);
-    const archives = this.archives.filter(here).reduce((sum, archive) => sum + archive.size, 0);
-    return Math.round(4 * MIB + disks + archives);
+    const archives = this.archives.filter(here);
+    const backups = isPbs(storage) ? sharedSize(archives) : archives.reduce((sum, { size }) => sum + size, 0);
+    return Math.round(4 * MIB + disks + backups);
   }
 
   /** The node that a volume on this storage belongs to, seen from `node`; null if the storage is shared. */

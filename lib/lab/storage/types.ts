@@ -29,10 +29,3 @@ export function isShared(storage: StorageSpec): boolean {
 export function hasSnapshots(storage: StorageSpec): boolean {
   return ['lvmthin', 'zfspool', 'rbd', 'btrfs'].includes(storage.type ?? 'dir');
 }
-
-/** How many unprotected backups of a guest the storage's retention keeps; null: all. */
-export function retention(storage: StorageSpec): number | null {
-  const parts = (storage.pruneBackups ?? 'keep-all=1').split(',').map((part) => part.split('='));
-  if (parts.some(([key]) => key === 'keep-all')) return null;
-  return parts.reduce((sum, [, count]) => sum + Number(count ?? '0'), 0);
-}

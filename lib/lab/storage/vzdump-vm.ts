@@ -1,5 +1,6 @@
 /** Backs up one VM. QEMU copies the disks, so a QEMU process must always be running. Measured on 9.2. */
 import { isPbs } from './types.ts';
+import { groupProblem, readingSeconds } from './chunks.ts';
 import { archiveVolid } from './names.ts';
 import { hasAgent } from '../guests/vm/view-vm.ts';
 import { demandStartable } from '../guests/vm/run-vm.ts';
@@ -11,7 +12,7 @@ import type { Worker } from '../tasks.ts';
 import type { World } from '../world.ts';
 import { isSaved } from './archived.ts';
 import type { BackupOf } from './vzdump.ts';
-import { archiveOf, BackupFailure, EXTENSIONS, finish, throughput, unlock } from './vzdump-write.ts';
+import { archiveOf, BackupFailure, EXTENSIONS, finish, throughput, unlock, upload } from './vzdump-write.ts';
 import type { WriteJob } from './vzdump-write.ts';
 
 const SHUTDOWN_MS = 3_000;
@@ -108,7 +109,9 @@ async function underQemu(world: World, worker: Worker, job: WriteJob, agent: boo
   // A paused guest needs no freezing, and is not resumed afterwards.
   const stood = before?.state === 'paused';
   if (mode !== 'stop' && !stood) freeze(worker, agent, answers);
-  const refused = isPbs(storage) ? world.storages.servers.writeProblem(storage, vmid) : null;
+  const refused = isPbs(storage)
+    ? (world.storages.servers.writeProblem(storage, vmid) ?? groupProblem(world, job))
+    : null;
   if (refused !== null)
     throw new BackupFailure(
       `VM ${vmid} qmp command 'backup' failed - backup connect failed: command error: ${refused}`,
@@ -140,26 +143,23 @@ async function copy(
   { volid, ran }: { readonly volid: string; readonly ran: boolean },
 ): Promise<void> {
   const { guests, storages } = world;
-  const { node, vmid, seconds, disk, mode, request, storage } = job;
+  const { node, vmid, disk, mode, request, storage } = job;
+  // A dirty bitmap lasts as long as its QEMU process.
+  const tracker = isPbs(storage) ? `bitmap of ${node}/${guests.copy(node, vmid)?.pid ?? 0}` : undefined;
+  const seconds = readingSeconds(world, job, tracker);
   const bytes = Math.round(disk.content.usedMiB * 1_048_576);
   const compressed = request.compress === '0' ? bytes : Math.round(bytes * 0.6);
   // A backup server lists the full size of the disk, regardless of how much is used.
   const size = isPbs(storage) ? Math.round(disk.sizeMiB * 1_048_576) : compressed;
-  const archive = archiveOf(world, job, { volid, size });
-  // The server lists a snapshot as soon as it starts, whereas a file gets its name only when it is complete.
-  if (isPbs(storage)) {
-    archive.unfinished = true;
-    storages.addArchive(archive);
-  }
-  try {
-    await copyHalf(worker, job, 0);
+  const archive = archiveOf(world, job, { volid, size, tracker });
+  const write = async (): Promise<void> => {
+    await copyHalf(worker, { ...job, seconds }, 0);
     if (storages.isFull(storage.id, node))
       throw new BackupFailure('vma_queue_write: write error - No space left on device');
-    await copyHalf(worker, job, 1);
-  } catch (error) {
-    if (isPbs(storage)) storages.removeArchive(archive);
-    throw error;
-  }
+    await copyHalf(worker, { ...job, seconds }, 1);
+  };
+  // The server lists a snapshot as soon as it starts, whereas a file gets its name only when it is complete.
+  await (isPbs(storage) ? upload(world, worker, job, archive, write) : write());
   const total = `${disk.content.usedMiB.toFixed(1)} MiB`;
   const speed = `${(disk.content.usedMiB / seconds).toFixed(1)} MiB/s`;
   worker.log(`INFO: 100% (${total} of ${total}) in ${Math.ceil(seconds)}s, read: ${speed}, write: ${speed}`);
@@ -170,7 +170,6 @@ async function copy(
     worker.log("INFO: kvm status changed after backup ('running') - keep VM running");
   stopQemu(world, worker, node, vmid);
   if (!isPbs(storage)) worker.log(`INFO: archive file size: ${Math.floor(size / 1_048_576)}MB`);
-  archive.unfinished = false;
   finish(world, worker, job, archive);
   if (mode === 'suspend') worker.log('INFO: resume vm');
 }

@@ -1,5 +1,8 @@
-/** Writes a backup to a file, or as a snapshot on a backup server, and applies the storage's retention. */
-import { isPbs, retention } from './types.ts';
+/** Writes a backup to a file, or as a snapshot on a backup server, and applies the retention. */
+import { isPbs } from './types.ts';
+import { baseOf, groupProblem, inheritedTrouble, readingSeconds } from './chunks.ts';
+import { expired, formatRetention, mostKept, parseRetention, type Retention } from './retention.ts';
+import { isLocked, withLocks } from './snapshot-locks.ts';
 import { archiveStamp, archiveVolid } from './names.ts';
 import { backupCommand, endLines, helloLines, uploadLines } from './pbs.ts';
 import type { Archive, Disk, DiskContent, Storages } from './storage.ts';
@@ -55,22 +58,25 @@ export function demandBackupSlot(
   { storages }: World,
   storage: StorageSpec,
   vmid: number,
-  { remove, protected: isProtected }: Pick<VzdumpRequest, 'remove' | 'protected'>,
+  request: VzdumpRequest,
 ): void {
-  const most = retention(storage);
+  const { remove, protected: isProtected } = request;
+  const most = mostKept(retentionOf(storage, request));
   if (most === null || remove || isProtected || unprotected(storages, storage, vmid).length < most) return;
   throw new BackupFailure(
     `There is a max backup limit of ${most} enforced by the target storage or the vzdump parameters. Either increase the limit or delete old backups.`,
   );
 }
 
+function retentionOf(storage: StorageSpec, request: VzdumpRequest): Retention {
+  return request.retention ?? parseRetention(storage.pruneBackups);
+}
+
 function unprotected({ archives }: Storages, storage: StorageSpec, vmid: number): Archive[] {
-  return archives
-    .filter(
-      (archive) =>
-        archive.storage === storage.id && archive.vmid === vmid && !archive.protected && !archive.unfinished,
-    )
-    .toSorted((a, b) => b.at - a.at);
+  return archives.filter(
+    (archive) =>
+      archive.storage === storage.id && archive.vmid === vmid && !archive.protected && !archive.unfinished,
+  );
 }
 
 /** Writes the backup to a file, which gets its name only when it is complete. */
@@ -100,14 +106,13 @@ export async function writeFile(world: World, worker: Worker, job: WriteJob): Pr
 /** Writes the backup as a snapshot. The server lists the snapshot from the start; the manifest is written last. */
 export async function writeSnapshot(world: World, worker: Worker, job: WriteJob): Promise<void> {
   const { storages, core } = world;
-  const { storage, vmid, node, at, seconds, disk, mode } = job;
+  const { storage, vmid, node, at, disk, mode, request } = job;
+  const tracker = request.byMetadata ? `metadata of ${storage.id}/${vmid}` : undefined;
+  // Suspend mode has copied all files by now.
+  const seconds = mode === 'suspend' ? job.seconds : readingSeconds(world, job, tracker);
   const volid = archiveVolid(storage, { kind: 'lxc', vmid }, at, '');
   worker.log(`INFO: creating Proxmox Backup Server archive '${volid.slice(volid.indexOf(':backup/') + 8)}'`);
-  const previous = storages.archives
-    .filter(
-      (candidate) => candidate.storage === storage.id && candidate.vmid === vmid && !candidate.unfinished,
-    )
-    .toSorted((a, b) => b.at - a.at)[0];
+  const previous = baseOf(world, job);
   const from = mode === 'suspend' ? tempDirectory(storages, storage, vmid, at) : '/mnt/vzsnap0';
   const command = `command '${backupCommand(storage, { vmid, from, at }, true)}'`;
   const failed = (why: string): BackupFailure => {
@@ -115,27 +120,26 @@ export async function writeSnapshot(world: World, worker: Worker, job: WriteJob)
     return new BackupFailure(`${command} failed: exit code 255`);
   };
   for (const line of helloLines(storage, { vmid, volid, node, from, at })) worker.log(line);
-  const refused = storages.servers.writeProblem(storage, vmid);
+  const refused = storages.servers.writeProblem(storage, vmid) ?? groupProblem(world, job);
   if (refused !== null) throw failed(refused);
   for (const line of uploadLines(storage, { vmid, from, previous: previous?.at ?? null })) worker.log(line);
-  const archive = archiveOf(world, job, { volid, size: Math.round(disk.content.usedMiB * 1_048_576) });
-  archive.unfinished = true;
-  storages.addArchive(archive);
-  try {
+  const archive = archiveOf(world, job, {
+    volid,
+    size: Math.round(disk.content.usedMiB * 1_048_576),
+    tracker,
+  });
+  await upload(world, worker, job, archive, async () => {
     await worker.sleep(seconds * (mode === 'suspend' ? 250 : 500));
     if (storages.isFull(storage.id, node))
       throw failed(
         `inserting chunk on store '${storage.id}' failed for ea064370e58d2bee4f243aeea7e5c74116579684546b5b8cf678bde6756da89f - write failed: No space left on device (os error 28)`,
       );
     await worker.sleep(seconds * (mode === 'suspend' ? 250 : 500));
-  } catch (error) {
-    // The server drops the unfinished snapshot if the client reports a failure, but keeps it if the client just
-    // disconnects.
-    storages.removeArchive(archive);
+  }).catch((error: unknown) => {
     if (error instanceof TaskAborted)
       throw new BackupFailure(`${command} failed: interrupted by signal`, true);
     throw error;
-  }
+  });
   for (const line of endLines({
     mib: disk.content.usedMiB,
     seconds,
@@ -144,13 +148,34 @@ export async function writeSnapshot(world: World, worker: Worker, job: WriteJob)
     incremental: previous !== undefined && previous.encrypted === archive.encrypted,
   }))
     worker.log(line);
-  archive.unfinished = false;
   finish(world, worker, job, archive);
 }
 
-/** The steps after writing: notes, protection, and the storage's retention. */
+/** Lists a new snapshot as unfinished, and locks it and its base, while `work` sends the data. */
+export async function upload(
+  world: World,
+  { task }: Worker,
+  job: WriteJob,
+  snapshot: Archive,
+  work: () => Promise<void>,
+): Promise<void> {
+  const base = baseOf(world, job);
+  snapshot.chunk = inheritedTrouble(base, snapshot);
+  snapshot.unfinished = true;
+  world.storages.addArchive(snapshot);
+  try {
+    await withLocks(task, [base, snapshot], work);
+  } catch (error) {
+    // The server drops the snapshot at once only if the client reports a failure.
+    world.storages.removeArchive(snapshot);
+    throw error;
+  }
+  snapshot.unfinished = false;
+}
+
+/** The steps after writing: notes, protection, and the retention. */
 export function finish(
-  { core, guests, storages }: World,
+  { core, guests, storages, spec }: World,
   worker: Worker,
   job: WriteJob,
   archive: Archive,
@@ -158,14 +183,17 @@ export function finish(
   const { node, vmid, hostname, request, storage } = job;
   if (request.notesTemplate !== undefined) worker.log('INFO: adding notes to backup');
   if (request.protected) worker.log('INFO: marking backup as protected');
-  if (!storages.archives.includes(archive)) storages.addArchive(archive);
-  core.event(
-    `${node}: ${KINDS[guests.kindOf(vmid)].word} ${vmid} (${hostname}) backed up to ${archive.volid}`,
+  if (!isPbs(storage)) storages.addArchive(archive);
+  if (!request.isQuiet)
+    core.event(
+      `${node}: ${KINDS[guests.kindOf(vmid)].word} ${vmid} (${hostname}) backed up to ${archive.volid}`,
+    );
+  const retention = retentionOf(storage, request);
+  if (!request.remove || mostKept(retention) === null) return;
+  worker.log(`INFO: prune older backups with retention: ${formatRetention(retention)}`);
+  const gone = expired(unprotected(storages, storage, vmid), retention, spec.zone).filter(
+    (old) => !isLocked(old),
   );
-  const most = retention(storage);
-  if (!request.remove || most === null) return;
-  worker.log(`INFO: prune older backups with retention: ${storage.pruneBackups ?? ''}`);
-  const gone = unprotected(storages, storage, vmid).slice(most);
   for (const pruned of gone) storages.removeArchive(pruned);
   worker.log(
     `INFO: pruned ${gone.length} backup(s)${gone.length > 0 ? ' not covered by keep-retention policy' : ''}`,
@@ -175,7 +203,7 @@ export function finish(
 export function archiveOf(
   { guests, storages, spec, attached }: World,
   { node, vmid, hostname, at, storage, disk, request, config }: WriteJob,
-  { volid, size }: { volid: string; size: number },
+  { volid, size, tracker }: Pick<Archive, 'volid' | 'size' | 'tracker'>,
 ): Archive {
   return {
     volid,
@@ -196,6 +224,8 @@ export function archiveOf(
     unfinished: false,
     truncated: false,
     chunk: null,
+    tracker,
+    lockedBy: new Set(),
     config: archivedConfig(guests.kindOf(vmid), config),
     firewall: attached.firewalls.get(vmid),
     content: contentOf(disk.content),

@@ -3,6 +3,7 @@ import { logStamp } from './names.ts';
 import { TaskAborted, TaskFailure } from '../tasks.ts';
 import type { Task, Worker } from '../tasks.ts';
 import type { Caller } from '../api/access/auth.ts';
+import type { Retention } from './retention.ts';
 import type { StorageSpec } from '../spec.ts';
 import { backUpLxc } from './vzdump-ct.ts';
 import { backUpVm } from './vzdump-vm.ts';
@@ -17,8 +18,14 @@ export interface VzdumpRequest {
   readonly compress: string;
   readonly notesTemplate: string | undefined;
   readonly protected: boolean;
-  /** Prune by the storage's retention afterwards. */
+  /** Prune afterwards. */
   readonly remove: boolean;
+  /** Default: the storage's. */
+  readonly retention: Retention | undefined;
+  /** A container's files are compared with the previous snapshot by their metadata, instead of being read. */
+  readonly byMetadata: boolean;
+  /** A finished backup causes no event. */
+  readonly isQuiet: boolean;
   /** How many minutes to wait for another vzdump on the node. */
   readonly lockwait: number;
   /** KiB/s; 0: unlimited. */

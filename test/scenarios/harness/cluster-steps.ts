@@ -66,9 +66,10 @@ export function room({ lab }: Stage, how = '', storage = '', node = ''): void {
   else lab.drain(storage, at);
 }
 
-export function spoilChunk(stage: Stage, vmid = '', n = '', how = ''): void {
+export function spoilChunk(stage: Stage, vmid = '', n = '', how = '', later = ''): void {
   const trouble = how === 'missing' || how === 'empty' ? how : 'corrupt';
-  stage.lab.storages.spoilChunk(stage.backup(Number(vmid), Number(n)), trouble);
+  for (let nth = Number(n); nth >= (later === '' ? Number(n) : 1); nth -= 1)
+    stage.lab.storages.spoilChunk(stage.backup(Number(vmid), nth), trouble);
 }
 
 export function verify(stage: Stage, vmid = '', n = '', result = ''): void {

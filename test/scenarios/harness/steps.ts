@@ -109,7 +109,10 @@ const sentences: readonly Sentence[] = [
     pattern: /^backups of (\d+) on ([\w-]+) belong to (\S+)$/,
     act: (s, vmid, storage, user) => s.lab.storages.servers.give(storage, Number(vmid), user),
   },
-  { pattern: /^a chunk of BACKUP\((\d+),(\d+)\) is (missing|corrupt|empty)$/, act: spoilChunk },
+  {
+    pattern: /^a chunk of BACKUP\((\d+),(\d+)\) is (missing|corrupt|empty)(, also in later backups)?$/,
+    act: spoilChunk,
+  },
   {
     pattern: /^(\S+) reads archives (wrongly|rightly)$/,
     act: (s, node, how) => s.lab.storages.misread(node, how === 'wrongly'),

@@ -82,6 +82,9 @@ const Backup = z.strictObject({
   vmid: z.number(),
   storage: z.string().default('nas'),
   age: z.string().transform(parseDuration),
+  /** A series: `age` is that of the newest. */
+  count: z.number().default(1),
+  every: z.string().default('5m').transform(parseDuration),
   notes: z.string().default(''),
   truncated: z.boolean().default(false),
   protected: z.boolean().default(false),
@@ -96,7 +99,11 @@ const Job = z.strictObject({
   id: z.string(),
   storage: z.string().default('nas'),
   schedule: z.string().default('21:00'),
-  vmids: z.array(z.number()),
+  /** Default: all guests, except those in `exclude`. */
+  vmids: z.array(z.number()).optional(),
+  exclude: z.array(z.number()).optional(),
+  prune: z.record(z.string(), z.number()).optional(),
+  options: z.record(z.string(), z.string()).optional(),
 });
 
 const Storage = z.strictObject({
@@ -148,6 +155,8 @@ const Cluster = z.strictObject({
   backups: z.array(Backup).default([]),
   /** Proxmox's own backup jobs, with the guests that they name. */
   jobs: z.array(Job).default([]),
+  /** Whether the jobs run. `quiet`: the log does not show their backups. */
+  scheduler: z.union([z.boolean(), z.literal('quiet')]).default(false),
   /** Guests with a replication job to the first other node. */
   replicated: z.array(z.number()).default([]),
   rights: RootRights,
@@ -249,15 +258,18 @@ export function worldOf(file: ClusterFile, net = 0): WorldSpec {
     containers: fleet(file).map((one) => guest(one, net)),
     vms: file.vms.map((one) => guest(one, net)),
     mappings: file.mappings,
-    backups: file.backups.map(({ age, verification, encrypted, foreign, ...one }) => ({
-      ...one,
-      ageSeconds: age / 1000,
-      ...(verification === undefined ? {} : { verification }),
-      ...(encrypted === undefined ? {} : { encrypted }),
-      ...(foreign === undefined ? {} : { foreign }),
-    })),
+    backups: file.backups.flatMap(({ age, count, every, verification, encrypted, foreign, ...one }) =>
+      Array.from({ length: count }, (_, n) => ({
+        ...one,
+        ageSeconds: (age + n * every) / 1000,
+        ...(verification === undefined ? {} : { verification }),
+        ...(encrypted === undefined ? {} : { encrypted }),
+        ...(foreign === undefined ? {} : { foreign }),
+      })),
+    ),
     // The same objects and no copies, since steps change them.
     jobs: file.jobs,
+    scheduler: file.scheduler,
     replicated: file.replicated,
     replicas: file.replicated,
     pools: file.drills ? [DRILL_POOL] : [],

@@ -1,12 +1,13 @@
 /**
- * Scheduled backup jobs, as operators and `init` configure them; the lab never runs them. Measured on 9.1: the null
- * responses, and who may change a job. Measured on 9.2.11: the lists. The rest follows the schema and the source
- * (unmeasured).
+ * Scheduled backup jobs, as operators and `init` configure them; storage/scheduler.ts runs them. Measured on 9.1: the
+ * null responses, and who may change a job. Measured on 9.2.11: the lists. The rest follows the schema and the
+ * source (unmeasured).
  */
 import { parseConfig, parseProperties } from '../../guests/config.ts';
 import { nameOf } from '../../guests/kind.ts';
 import { isCdrom, isDrive } from '../../guests/vm/vm-disks.ts';
 import type { BackupJobSpec } from '../../spec.ts';
+import { parseRetention } from '../../storage/retention.ts';
 import type { World } from '../../world.ts';
 import { ApiError, parameterError } from '../http.ts';
 import { splitList, type Params } from '../params.ts';
@@ -25,15 +26,10 @@ export const backupJobRoutes: readonly Route[] = [
   },
 ];
 
-interface Job extends BackupJobSpec {
-  /** The lab keeps compression, comment and the like as given. */
-  readonly others?: Readonly<Record<string, string>>;
-}
-
-const jobsOf = new WeakMap<World, Job[]>();
+const jobsOf = new WeakMap<World, BackupJobSpec[]>();
 
 /** The jobs of the world's specification, with all later additions and changes. */
-export function backupJobs(world: World): Job[] {
+export function backupJobs(world: World): BackupJobSpec[] {
   const jobs = jobsOf.get(world) ?? [...(world.spec.jobs ?? [])];
   jobsOf.set(world, jobs);
   return jobs;
@@ -52,8 +48,8 @@ function list({ world }: Call): unknown {
     ...(job.exclude === undefined ? {} : { exclude: job.exclude.join(',') }),
     ...(job.node === undefined ? {} : { node: job.node }),
     ...(job.prune === undefined ? {} : { 'prune-backups': retentionReply(job.prune) }),
-    ...job.others,
-    ...(job.others?.['exclude-path'] === undefined ? {} : { 'exclude-path': [job.others['exclude-path']] }),
+    ...job.options,
+    ...(job.options?.['exclude-path'] === undefined ? {} : { 'exclude-path': [job.options['exclude-path']] }),
   }));
 }
 
@@ -99,7 +95,7 @@ function demandStorage({ caller }: Call, storage = 'local'): void {
 }
 
 /** Returns the changed job. A list of guests replaces `all`, and vice versa. */
-function changed(job: Job, params: Params): Job {
+function changed(job: BackupJobSpec, params: Params): BackupJobSpec {
   const { vmids, exclude, ...rest } = job;
   const [named, left] = [params.text('vmid'), params.text('exclude')];
   const gone = splitList(params.text('delete') ?? '');
@@ -127,11 +123,9 @@ function changed(job: Job, params: Params): Job {
     schedule: params.text('schedule') ?? job.schedule,
     ...(params.has('node') ? { node: params.must('node') } : {}),
     ...(params.has('enabled') ? { enabled: params.flag('enabled') } : {}),
-    ...(prune === undefined
-      ? {}
-      : { prune: Object.fromEntries([...parseProperties(prune)].map(([key, n]) => [key, Number(n)])) }),
-    others: {
-      ...job.others,
+    ...(prune === undefined ? {} : { prune: parseRetention(prune) }),
+    options: {
+      ...job.options,
       ...Object.fromEntries(params.entries().filter(([key]) => !known.includes(key))),
     },
   };
@@ -150,7 +144,7 @@ function includedVolumes({ world, params }: Call): unknown {
   };
 }
 
-function coveredBy(world: World, job: BackupJobSpec): { vmid: number; node: string }[] {
+export function coveredBy(world: World, job: BackupJobSpec): { vmid: number; node: string }[] {
   return world.cfs
     .all()
     .filter(({ vmid }) => job.vmids?.includes(vmid) ?? !(job.exclude ?? []).includes(vmid))

@@ -7,9 +7,9 @@ import { ApiError } from '../http.ts';
 import type { Call, Route } from '../route.ts';
 import { TEMPLATE } from '../../storage/storage.ts';
 import type { Archive, Disk } from '../../storage/storage.ts';
+import { isLocked } from '../../storage/snapshot-locks.ts';
 import { TaskFailure } from '../../tasks.ts';
 import type { StorageSpec } from '../../spec.ts';
-import type { World } from '../../world.ts';
 import { READ } from './storage.ts';
 
 const VOLUME = '/nodes/{node}/storage/{storage}/content/{volume}';
@@ -208,8 +208,11 @@ async function change(call: Call): Promise<unknown> {
   const { servers } = call.world.storages;
   if (isPbs(spec)) servers.demandChange(spec, archive.vmid);
   if (call.params.flag('protected') && !archive.protected) demandProtectable(call, archive);
-  if (call.params.has('protected')) archive.protected = call.params.flag('protected');
   archive.notes = call.params.text('notes') ?? archive.notes;
+  if (!call.params.has('protected')) return null;
+  // The response is the same as in read-only maintenance.
+  if (isLocked(archive)) throw new ApiError(500, '400 Bad Request');
+  archive.protected = call.params.flag('protected');
   return null;
 }
 
@@ -226,13 +229,6 @@ function demandProtectable({ world, caller }: Call, archive: Archive): void {
       500,
       `The number of protected backups per guest is limited to ${most} on storage '${storage}'`,
     );
-}
-
-/** Whether a vzdump is writing the snapshot: its client then holds the lock. */
-function isWritten({ tasks }: World, vmid: number): boolean {
-  return tasks
-    .list()
-    .some((task) => task.type === 'vzdump' && task.id === String(vmid) && tasks.isRunning(task));
 }
 
 function remove(call: Call): unknown {
@@ -256,7 +252,7 @@ function remove(call: Call): unknown {
     const archive = world.storages.archive(volid, node);
     const refused = isPbs(spec) ? world.storages.servers.removeProblem(spec, owner) : null;
     if (refused !== null) throw new TaskFailure(`proxmox-backup-client failed: Error: ${refused}`);
-    if (archive?.unfinished === true && isWritten(world, owner)) {
+    if (archive !== undefined && isLocked(archive)) {
       const name = volid.slice(volid.indexOf(':backup/') + ':backup/'.length);
       const lock = name.replaceAll('-', '\\\\x2d').replaceAll(':', '\\\\x3a').replaceAll('/', '-');
       throw new TaskFailure(

@@ -6,7 +6,8 @@ import { splitList } from '../params.ts';
 import type { Call, Route } from '../route.ts';
 import { demandArchive } from './volumes.ts';
 import { pbsTrouble } from '../../storage/pbs.ts';
-import { Vzdump } from '../../storage/vzdump.ts';
+import { parseRetention } from '../../storage/retention.ts';
+import { Vzdump, type VzdumpRequest } from '../../storage/vzdump.ts';
 import type { World } from '../../world.ts';
 
 export const vzdumpRoutes: readonly Route[] = [
@@ -21,8 +22,6 @@ export function vzdumpJobs(world: World): Vzdump {
   jobsOf.set(world, jobs);
   return jobs;
 }
-
-const MODES = { snapshot: 'snapshot', suspend: 'suspend', stop: 'stop' } as const;
 
 function backup({ world, caller, node, params }: Call): unknown {
   const list = params.text('vmid');
@@ -43,11 +42,14 @@ function backup({ world, caller, node, params }: Call): unknown {
   const request = {
     vmids,
     storage,
-    mode: MODES[modeOf(params.text('mode'))],
+    mode: vzdumpMode(params.text('mode')),
     compress: params.text('compress') ?? '0',
     notesTemplate: params.text('notes-template'),
     protected: params.flag('protected'),
     remove: params.has('remove') ? params.flag('remove') : true,
+    retention: params.has('prune-backups') ? parseRetention(params.must('prune-backups')) : undefined,
+    byMetadata: params.text('pbs-change-detection-mode') === 'metadata',
+    isQuiet: false,
     lockwait: params.integer('lockwait') ?? 180,
     bwlimit: params.integer('bwlimit') ?? 0,
     commandLine: [...vmids, `--node ${node}`, ...options].join(' '),
@@ -58,7 +60,7 @@ function backup({ world, caller, node, params }: Call): unknown {
   ).upid;
 }
 
-function modeOf(text: string | undefined): keyof typeof MODES {
+export function vzdumpMode(text: string | undefined): VzdumpRequest['mode'] {
   return text === 'stop' || text === 'suspend' ? text : 'snapshot';
 }
 

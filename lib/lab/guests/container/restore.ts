@@ -11,6 +11,7 @@ import { VOLUME_GROUP, type Disk, type DiskContent } from '../../storage/storage
 import { TaskFailure } from '../../tasks.ts';
 import type { Worker } from '../../tasks.ts';
 import { configCommand, pbsTrouble } from '../../storage/pbs.ts';
+import { withLocks } from '../../storage/snapshot-locks.ts';
 import type { World } from '../../world.ts';
 
 /** The content of a mount point that is not restored from a backup. */
@@ -77,7 +78,9 @@ export async function runRestore(
     if ([...mounts.values()].some((value) => isSubvolume(value) && value.includes(',quota=1')))
       worker.log('cannot enable quota control for bind mounted subvolumes');
     worker.log(`restoring '${request.archive}' now..`);
-    await extract(world, worker, request, { archive, disks, failed });
+    await withLocks(worker.task, isPbs(from) ? [archive] : [], () =>
+      extract(world, worker, request, { archive, disks, failed }),
+    );
     worker.log('merging backed-up and given configuration..');
     if (caller.id !== 'root@pam') skipRawLines(worker, archived);
     const config = restoredConfig(archived, request, { mounts, asRoot: caller.id === 'root@pam' }, () =>

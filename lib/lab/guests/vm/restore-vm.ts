@@ -4,6 +4,7 @@
  */
 import { isSaved } from '../../storage/archived.ts';
 import { isDirectory, isPbs, isThick } from '../../storage/types.ts';
+import { withLocks } from '../../storage/snapshot-locks.ts';
 import { bridgePath } from '../../api/network.ts';
 import type { Caller } from '../../api/access/auth.ts';
 import { DATASET, VOLUME_GROUP, type Archive, type Disk } from '../../storage/storage.ts';
@@ -86,7 +87,7 @@ async function restore(
   await guests.write(node, vmid, isPbs(from) ? LOCKED : BARE, pid, 'qemu');
   const { made, drives } = makeDrives(world, worker, request, { archive, archived, targets });
   try {
-    await source.read(made);
+    await withLocks(worker.task, isPbs(from) ? [archive] : [], () => source.read(made));
   } catch (error) {
     for (const { volid } of made) {
       storages.removeDisk(volid, node);
