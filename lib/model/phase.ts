@@ -54,6 +54,7 @@ export function phaseOf(op: Operation): Phase {
 }
 
 type Steps = Pick<Operation, 'steps'>;
+type With<Field extends keyof Operation['data']> = { readonly data: Pick<Operation['data'], Field> };
 
 /**
  * The steps that show how far an operation has come, by their stored names. Later attempts add a suffix: `restore #2`.
@@ -97,11 +98,32 @@ function phaseBySteps(op: Pick<Operation, 'kind' | 'steps'>): Phase {
   return hasBegun(op, 'fence') || hasBegun(op, 'stopSource') ? 'stopping' : 'preparing';
 }
 
+/** Whether the current attempt has created its copy, and has not removed it. Also true in the later phases. */
+export function hasCopy({ data }: With<'restored'>): boolean {
+  return data.restored;
+}
+
+/**
+ * Whether the current attempt's copy has taken over: it may be running, and is never destroyed. This holds from
+ * `starting` on, also during a rollback and after the end.
+ */
+export function hasTakenOver({ data }: With<'startAsked'>): boolean {
+  return data.startAsked;
+}
+
+/** Whether a rollback has begun. Unlike the phase, this stays true after the end. */
+export function hasBegunRollback({ data }: With<'undoing'>): boolean {
+  return data.undoing !== null;
+}
+
+/** Whether a rollback has begun because something failed, rather than because the operation was no longer needed. */
+export function isRollbackOfFailure({ data }: With<'undoing'>): boolean {
+  return data.undoing?.kind === 'failed';
+}
+
 /** Whether the operation has requested the start of a copy, in this attempt or an earlier one. */
 export function hasRequestedStart(op: Operation): boolean {
-  return (
-    op.data.startAsked || op.data.live !== null || stepsAt(op, 'start').some(({ task }) => task !== null)
-  );
+  return hasTakenOver(op) || op.data.live !== null || stepsAt(op, 'start').some(({ task }) => task !== null);
 }
 
 /**

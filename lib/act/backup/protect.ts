@@ -10,6 +10,7 @@ import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { setProtection } from '../operation/read-back.ts';
 import { isWarning, warning, type StepNote } from '../../model/step-note.ts';
 import { isSameBackup } from '../../model/inventory/backup-storages.ts';
+import { phaseOf } from '../../model/phase.ts';
 
 /** Protects the chosen backup against pruning while it is in use, and remembers whether we set the protection. */
 export async function protectBackup(context: OperationContext, action: FailoverAction): Promise<StepNote> {
@@ -86,7 +87,7 @@ export async function removeBackupProtection(context: OperationContext): Promise
   if (unprotectedCopy) return warning(`${op.data.volid} stays protected until the copy has been backed up`);
   // After a rolled-back move the target may be offline, but the source's node can reach the backup that it created.
   const { cluster, node } =
-    op.data.undoing !== null && op.action?.sourceAlive === true ? op.action.from : target;
+    phaseOf(op) === 'rolling-back' && op.action?.sourceAlive === true ? op.action.from : target;
   const api = await quorateApi(context, cluster);
   const volid = volidInCluster(guest, cluster, op.data.volid);
   const storage = storageOf(volid);

@@ -9,6 +9,7 @@ import type { OperationContext } from '../operation/steps.ts';
 import type { AttemptCopy } from './restore/restore-once.ts';
 import { requestedRestoreStep } from './restore/interrupted-restore.ts';
 import { plannedSource } from '../../model/copies/copy-source.ts';
+import { hasCopy, hasTakenOver } from '../../model/phase.ts';
 
 /** The record of the current attempt's copy; null if the operation has not touched that vmid. */
 export function asAttempt(
@@ -23,9 +24,9 @@ export function asAttempt(
   const since = restore?.startedAt ?? takenAt ?? kept?.since;
   if (since === undefined) return null;
   // Otherwise the vmid may have gone to another host's restore, and that host may have started its copy.
-  const isOwn = op.data.restored || restore?.task?.ran === true;
+  const isOwn = hasCopy(op) || restore?.task?.ran === true;
   const attempt: AbandonedCopy = { ...copy, phase: 'restored', operation: op.id, since };
-  return isOwn && !op.data.startAsked ? { ...attempt, unstarted: true } : attempt;
+  return isOwn && !hasTakenOver(op) ? { ...attempt, unstarted: true } : attempt;
 }
 
 /** The copies that this operation has left behind. */

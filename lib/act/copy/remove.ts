@@ -19,7 +19,7 @@ import { isTaskRunning } from './restore/interrupted-restore.ts';
 import { runDiscardCommand } from './partial-copy.ts';
 import { keepAsPlaceholder } from './placeholder.ts';
 import { notedAs, warning, type StepNote } from '../../model/step-note.ts';
-import { markCopyRemoved } from '../../model/phase.ts';
+import { markCopyRemoved, hasTakenOver } from '../../model/phase.ts';
 import { shellWord } from '../../util/text.ts';
 
 export interface CopyRemoval extends Pick<TaskRequest, 'endsWithNode'> {
@@ -79,7 +79,7 @@ export async function removeUnstarted(
 ): Promise<StepNote> {
   const { op } = context;
   const name = guestLabel(copy);
-  if (op.data.startAsked) throw new FailedError(`${name} is kept because its start was already requested`);
+  if (hasTakenOver(op)) throw new FailedError(`${name} is kept because its start was already requested`);
   const release: CopyRemoval['release'] = async (there, api) => {
     if (!isCopyOfOperation(context, there, copy, madeBy))
       return isRetired(there)

@@ -12,7 +12,7 @@ import {
   rethrowIfResumable,
 } from '../../util/errors.ts';
 import type { Operation } from '../../model/operation.ts';
-import { closeAttempt, failAttempt, hasRequestedStart, phaseOf } from '../../model/phase.ts';
+import { closeAttempt, failAttempt, hasRequestedStart, phaseOf, hasTakenOver } from '../../model/phase.ts';
 import { formatDuration } from '../../util/units.ts';
 import type { AttemptCopy } from '../copy/restore/restore-once.ts';
 import { restoreCopy } from '../copy/restore/restore.ts';
@@ -162,7 +162,7 @@ export async function runAttempts(
       continue;
     }
     if (error instanceof UnexpectedResponseError) return { copy, otherwise: error.message };
-    const started = op.data.startAsked;
+    const started = hasTakenOver(op);
     // The start request may still arrive, and then no other copy may be running. Later runs keep to this copy.
     if (started && error instanceof BlockedError) return { status: 'failed', text: error.message };
     // A started copy is kept, and so occupies the vmid that the next copy would need.
@@ -254,7 +254,7 @@ const UNATTENDED_MS = 10 * 60_000;
 /** How long a copy has run unverified with no ProxWarden host watching; null if that time is within the limit. */
 function unverifiedRuntimeMs({ op, guest, runtime }: OperationContext, copy: AttemptCopy): number | null {
   const start = op.steps.find((s) => isTask(s.task, 'start') && s.task.vmid === copy.vmid);
-  if (!op.data.startAsked || start?.task == null) return null;
+  if (!hasTakenOver(op) || start?.task == null) return null;
   const ms = runtime.clock.now() - start.task.requestedAt;
   return ms > guest.failover.verifyMs + UNATTENDED_MS ? ms : null;
 }
@@ -275,7 +275,7 @@ async function endAttempt(
   { action, last, next }: { action: FailoverAction; last: boolean; next: number },
 ): Promise<void> {
   const { op } = context;
-  const started = op.data.startAsked;
+  const started = hasTakenOver(op);
   const suffix = `#${op.attempt + 1}`;
   const over = (): void => closeAttempt(op, copy, { stays: started || isAbandoned(context, copy), next });
   await runStep(context, {

@@ -34,6 +34,7 @@ import { createOperation } from '../operation/create.ts';
 import type { OperationOutcome } from '../operation/outcome.ts';
 import { QueuedError, acquiresSlotLater, whyQueued } from '../operation/restore-slot.ts';
 import { withNextStep } from '../operation/repeat-reads.ts';
+import { isRollbackOfFailure, phaseOf } from '../../model/phase.ts';
 
 /** An older operation ends as `error` when resumed, because too much may have changed, unless it has succeeded. */
 const RESUME_LIMIT_MS = 2 * 3_600_000;
@@ -187,7 +188,7 @@ async function run(context: OperationContext): Promise<OperationOutcome> {
   }
   // A copy that passed its checks is a success, however late the remaining steps run (rule 8). None of them starts a
   // guest.
-  const succeeded = op.kind === 'failover' && op.data.verifiedAt !== null;
+  const succeeded = op.kind === 'failover' && phaseOf(op) === 'verified';
   if (operationAgeMs(op, runtime.clock.now()) > RESUME_LIMIT_MS && !succeeded) {
     await abandonCopy(context);
     return {
@@ -206,7 +207,7 @@ export function assertDone(op: Operation, outcome: OperationOutcome): void {
       hint: `run \`proxwarden status ${op.container}\`, fix the cause, then run \`proxwarden ack ${op.container}\``,
     });
   // A rollback after a failure counts as failed: the operator did not get the requested result.
-  if (outcome.status === 'failed' || (outcome.status === 'cancelled' && op.data.undoing?.kind === 'failed'))
+  if (outcome.status === 'failed' || (outcome.status === 'cancelled' && isRollbackOfFailure(op)))
     throw new FailedError(text, { hint: outcome.next ?? `run \`proxwarden status ${op.container}\`` });
   if (outcome.status === 'cancelled') throw new BlockedError(text, { hint: outcome.next });
 }

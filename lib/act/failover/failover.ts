@@ -37,7 +37,7 @@ import { quorateApi, runStep, type OperationContext, type Step } from '../operat
 import { acquireRestoreSlot } from '../operation/restore-slot.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { StepNote } from '../../model/step-note.ts';
-import { hasBegun, isPastSafeRollback } from '../../model/phase.ts';
+import { hasBegun, isPastSafeRollback, hasTakenOver, phaseOf } from '../../model/phase.ts';
 import { archiveOriginal, archiveStepNames } from './archive-original.ts';
 import { vmidAdvice } from './vmid-advice.ts';
 import { repeating } from '../operation/repeat-reads.ts';
@@ -111,7 +111,7 @@ export async function runFailover(
   action: FailoverAction,
 ): Promise<OperationOutcome> {
   const { op } = context;
-  if (op.data.waited !== undefined && op.data.verifiedAt === null) await pauseWithoutQuorum(context, action);
+  if (op.data.waited !== undefined && phaseOf(op) !== 'verified') await pauseWithoutQuorum(context, action);
   if (op.data.undoing !== null)
     return rollBack(context, action, causeToError(op.data.undoing), firstCopy(action, op));
   resetPreflight(op);
@@ -135,11 +135,11 @@ export async function runFailover(
     rethrowIfResumable(error, context.signal);
     return rollBack(context, action, error, firstCopy(action, op));
   }
-  const answeredBefore = op.data.verifiedAt;
+  const wasVerified = phaseOf(op) === 'verified';
   const active = await runAttempts(context, action);
   if ('status' in active) return active;
   const { copy, otherwise } = active;
-  if (otherwise === null && action.stopped === undefined && op.data.verifiedAt !== answeredBefore)
+  if (otherwise === null && action.stopped === undefined && !wasVerified)
     await recordServiceUp(
       context,
       `running on ${copy.node} as ${guestLabel(copy)}; its backup is in progress`,
@@ -258,7 +258,7 @@ async function retire(context: OperationContext, action: FailoverAction): Promis
  */
 export async function abandonCopy(context: OperationContext): Promise<void> {
   const { op } = context;
-  if (op.kind !== 'failover' || op.action === null || op.data.startAsked) return;
+  if (op.kind !== 'failover' || op.action === null || hasTakenOver(op)) return;
   const attempt = asAttempt(context, firstCopy(op.action, op), op.action);
   if (attempt !== null && !isAbandoned(context, attempt)) await recordAttempt(context, attempt);
 }

@@ -46,7 +46,7 @@ import { restartSource, stopSource } from '../original/source.ts';
 import { HiddenClusterError } from '../copy/start/start-gate.ts';
 import { fencesOf } from '../../model/cluster/node-key.ts';
 import type { StepNote } from '../../model/step-note.ts';
-import { beginRollback, hasBegun, stepsAt } from '../../model/phase.ts';
+import { beginRollback, hasBegun, stepsAt, hasTakenOver } from '../../model/phase.ts';
 import { plannedSource } from '../../model/copies/copy-source.ts';
 
 /**
@@ -171,7 +171,7 @@ export async function withdrawCopy(
   const { op } = context;
   const attempt = asAttempt(context, copy, action);
   try {
-    const there = op.data.startAsked
+    const there = hasTakenOver(op)
       ? null
       : await readCopy(context, await quorateApi(context, copy.cluster), copy);
     const restore = await ownRestoreStatus(context, copy, there);
@@ -183,7 +183,7 @@ export async function withdrawCopy(
       await recordAttempt(context, { ...attempt, unstarted: true });
       return `${guestLabel(copy)} is left on ${copy.node}${there.lock === null ? '' : ', locked,'} because its restore was interrupted`;
     }
-    const message = op.data.startAsked
+    const message = hasTakenOver(op)
       ? await stopSource(context, record, { from: copy, hard: true })
       : await removeUnstarted(context, record, copy);
     if (isAbandoned(context, copy)) await forgetAttemptAt(context, copy);

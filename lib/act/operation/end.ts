@@ -6,7 +6,7 @@ import { withoutOwnCount } from '../../decide/limits.ts';
 import type { Copy } from '../../model/decision.ts';
 import { emptyGuestState, type GuestState } from '../../model/state/state.ts';
 import type { Operation } from '../../model/operation.ts';
-import { endOperation, hasBegun } from '../../model/phase.ts';
+import { endOperation, hasBegun, hasTakenOver, isRollbackOfFailure } from '../../model/phase.ts';
 import type { OperationOutcome } from './outcome.ts';
 import { type OperationContext } from './steps.ts';
 import { INTERNAL } from '../../model/internal.ts';
@@ -71,7 +71,7 @@ function wasUnsuccessful(op: Operation): boolean {
   return (
     kind === 'failover' &&
     (status === 'cancelled' || status === 'failed') &&
-    (data.weStopped || data.undoing?.kind === 'failed' || hasBegun(op, 'restore'))
+    (data.weStopped || isRollbackOfFailure(op) || hasBegun(op, 'restore'))
   );
 }
 
@@ -125,11 +125,12 @@ function recordForNewCopy({ identity }: GuestState, copy: Copy | null): Partial<
 }
 
 /** The guest's location after a failover: the last copy whose start was requested, or the copy that it reverted to. */
-function resultingCopy({ kind, id, action, data, createdAt }: Operation): Copy | null {
+export function resultingCopy(op: Operation): Copy | null {
+  const { kind, id, action, data, createdAt } = op;
   const { target, live, back } = data;
   if (kind !== 'failover' || action === null) return null;
   if (back !== null) return { ...back, operation: id };
-  if (target === null || live === null || !data.startAsked) return null;
+  if (target === null || live === null || !hasTakenOver(op)) return null;
   return {
     ...target,
     vmid: live.vmid,

@@ -38,10 +38,11 @@ export function busyGuests(context: Pick<ActContext, 'operations' | 'inventory'>
 /** Whether a healthy guest is being moved, and the move is going as planned. */
 function isPlannedDowntime(op: Operation): boolean {
   const { kind, action, data } = op;
+  const phase = phaseOf(op);
   // The guest keeps running while its original is archived, which may take hours.
-  if (action?.ownVmid?.archive !== undefined && phaseOf(op) === 'preparing') return false;
-  const hasProblem = data.undoing !== null || data.failed !== null || data.waited !== undefined;
-  return kind === 'failover' && data.detectedAt === null && data.verifiedAt === null && !hasProblem;
+  if (action?.ownVmid?.archive !== undefined && phase === 'preparing') return false;
+  const hasProblem = phase === 'rolling-back' || phase === 'attempt-failed' || data.waited !== undefined;
+  return kind === 'failover' && data.detectedAt === null && phase !== 'verified' && !hasProblem;
 }
 
 /** Throws LockedError while the guest has a running operation. `hint`: the operator's next step. */

@@ -13,6 +13,7 @@ import { withHeartbeat } from './heartbeat.ts';
 import { notedAs, type StepNote } from '../../model/step-note.ts';
 import { isUnanswered } from '../../decide/proof/failed-reads.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
+import { hasTakenOver } from '../../model/phase.ts';
 
 export interface OperationContext extends ActContext {
   readonly op: Operation;
@@ -56,7 +57,7 @@ export async function runStep(context: OperationContext, step: Step): Promise<vo
     const run = (): Promise<StepNote> => withHeartbeat(context, () => step.run(context, record));
     // Keep retrying unresponsive addresses until the copy's start has been requested.
     const { timeouts } = context;
-    const reported = await (timeouts === undefined || op.data.startAsked ? run() : timeouts.during(run));
+    const reported = await (timeouts === undefined || hasTakenOver(op) ? run() : timeouts.during(run));
     Object.assign(record, notedAs(reported));
   } catch (error) {
     rethrowIfResumable(error, context.signal);

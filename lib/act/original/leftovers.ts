@@ -24,6 +24,7 @@ import { detailOf, detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { unretire } from './retire.ts';
 import type { ReconcileFinding } from './finding.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
+import { hasTakenOver } from '../../model/phase.ts';
 
 /**
  * A restored copy that was never started. It is deleted if its operation is known to have ended, and otherwise
@@ -166,7 +167,7 @@ export function wronglyRetiredFinding(
     from.cluster === cluster &&
     copyKey(from) === copyKey(current) &&
     (op.status === 'error' || op.status === 'failed' || op.status === 'cancelled') &&
-    !op.data.startAsked &&
+    !hasTakenOver(op) &&
     op.data.started.length === 0;
   // Another ProxWarden host may be moving a stopped copy.
   if (!wasUnsuccessful && listed.status !== 'running') return null;

@@ -16,6 +16,7 @@ import { fencesOf } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { ActContext } from '../operation/context.ts';
 import type { ReconcileFinding } from './finding.ts';
+import { hasTakenOver } from '../../model/phase.ts';
 
 type Context = Pick<ActContext, 'inventory' | 'operations' | 'runtime' | 'state'>;
 
@@ -60,7 +61,7 @@ export function keptStoppedFinding(
 
 function isOperationAbandoned({ operations }: Context, { operation }: Copy): boolean {
   const op = operations.list().operations.find(({ id }) => id === operation);
-  return op !== undefined && op.status !== 'running' && !op.data.startAsked && op.data.started.length === 0;
+  return op !== undefined && op.status !== 'running' && !hasTakenOver(op) && op.data.started.length === 0;
 }
 
 function proofAt(

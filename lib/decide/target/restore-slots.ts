@@ -4,6 +4,7 @@ import type { Operation } from '../../model/operation.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import type { PendingCopy } from '../../model/copies/pending-copy.ts';
 import { currentSource } from '../../model/copies/copy-source.ts';
+import { hasBegunRollback, hasCopy } from '../../model/phase.ts';
 
 /** The parts of a journal that are needed for this. */
 type JournalPart = Pick<Operation, 'id' | 'container' | 'kind' | 'status' | 'attempt' | 'action'> & {
@@ -26,7 +27,7 @@ export function pendingCopyOf(op: JournalPart): PendingCopy | null {
     target,
     // A second attempt reports its own vmid, not that of the first.
     vmid: data.vmid ?? data.live?.vmid ?? action?.vmid ?? null,
-    restoring: !data.restored && data.undoing === null && currentSource(op, action ?? {}).restores,
+    restoring: !hasCopy(op) && !hasBegunRollback(op) && currentSource(op, action ?? {}).restores,
     turn: data.turn,
     backups: storage === undefined ? null : `${action?.from.cluster ?? target.cluster}/${storage}`,
     takes: action?.takes ?? null,

@@ -26,6 +26,7 @@ import { startCopy } from '../start/start.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../../operation/steps.ts';
 import { buildRestoreCall } from './restore-call.ts';
 import { runTask } from '../../operation/task.ts';
+import { hasTakenOver } from '../../../model/phase.ts';
 
 export interface ManualRestoreRequest {
   readonly guest: ProtectedGuest;
@@ -102,7 +103,7 @@ export async function restoreManually(context: ActContext, request: ManualRestor
     // A running restore is not stopped, because what that would leave behind has not been measured.
     if (context.signal?.aborted === true) leaveToNextRun(own);
     rethrowIfResumable(error, context.signal);
-    if (action !== null && !own.op.data.startAsked)
+    if (action !== null && !hasTakenOver(own.op))
       await runStep(own, { name: 'undo: copy', run: (c, r) => removeUnstarted(c, r, copy) });
     endManualOperation(own, 'failed', messageOf(error));
     throw error;

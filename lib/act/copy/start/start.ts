@@ -12,7 +12,7 @@ import {
 } from '../../../util/errors.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import type { StepRecord } from '../../../model/operation.ts';
-import { markVerified, requestStart, withdrawStart } from '../../../model/phase.ts';
+import { markVerified, requestStart, withdrawStart, hasTakenOver } from '../../../model/phase.ts';
 import { isCopyOfOperation, readCopy, type AttemptCopy } from '../restore/restore-once.ts';
 import { copyNotes } from '../notes.ts';
 import { quorateApi, type OperationContext } from '../../operation/steps.ts';
@@ -58,10 +58,10 @@ async function startNow(
     before !== null &&
     isCopyOfOperation(context, before, copy) &&
     before.status === 'running' &&
-    op.data.startAsked
+    hasTakenOver(op)
   )
     return `${guestLabel(copy)} is already running on ${copy.node}`;
-  const wasStartRequested = op.data.startAsked;
+  const wasStartRequested = hasTakenOver(op);
   const fromSilent = !action.sourceAlive && !wasStartRequested;
   const takenAt = copy.vmid === plannedSource(action).vmid ? op.data.takenAt : undefined;
   const gated = gatedStart(context, { guest, copy, from: action.from, fromSilent, takenAt });
@@ -81,10 +81,10 @@ async function startNow(
     });
   } catch (error) {
     // A gate failed after the copy was marked live. Nothing was sent, so the original may still take precedence.
-    if (!wasStartRequested && !sent && op.data.startAsked && !isResumable(error, context))
+    if (!wasStartRequested && !sent && hasTakenOver(op) && !isResumable(error, context))
       await unmarkLive(context, copy, action);
     // The copy's start still counts as requested, so it would take precedence over an original that recovers meanwhile.
-    if (error instanceof MissingEvidenceError && !wasStartRequested && op.data.startAsked)
+    if (error instanceof MissingEvidenceError && !wasStartRequested && hasTakenOver(op))
       throw new BlockedError(messageOf(error), { cause: error });
     if (sent && mayStillStart(error))
       throw new BlockedError(
@@ -115,11 +115,11 @@ export async function takeOverStopped(
     parseLineage(before.description)?.phase === 'live';
   if (!taken) {
     await retryUntilEvidence(context, record, () => startGate(context, { guest, copy, from: action.from }));
-    const wasStartRequested = op.data.startAsked;
+    const wasStartRequested = hasTakenOver(op);
     try {
       await markLive(context, api, copy, action);
     } catch (error) {
-      if (!wasStartRequested && op.data.startAsked && !isResumable(error, context))
+      if (!wasStartRequested && hasTakenOver(op) && !isResumable(error, context))
         await unmarkLive(context, copy, action);
       throw error;
     }
