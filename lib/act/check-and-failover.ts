@@ -38,6 +38,7 @@ import { outdatedGate } from '../decide/copies/outdated-view.ts';
 import { rememberReplicas } from './run/remember-replicas.ts';
 import { saveConfigs } from './run/save-configs.ts';
 import { checkPairs } from './fence/check-pairs.ts';
+import { releaseBackups } from './backup/release.ts';
 
 /** The restrictions on the cleanup at the end of a run. */
 export interface CleanUpScope {
@@ -125,8 +126,11 @@ export async function runOnce(context: ActContext, options: RunOptions): Promise
     const isHeld = (name: string): boolean => suspensionOf(context, observation, name) !== null;
     // Delete nothing while a fallback replaces an invalid inventory.
     const mayDelete = context.inventory.standIn === undefined;
-    if (mayDelete && options.only === undefined)
-      await removeRedundantCopies(context, (name) => later.busy.has(name) || isHeld(name));
+    if (mayDelete && options.only === undefined) {
+      const isBusyOrHeld = (name: string): boolean => later.busy.has(name) || isHeld(name);
+      await removeRedundantCopies(context, isBusyOrHeld);
+      if (isQuietRun({ ...last, outcomes })) await releaseBackups(context, isBusyOrHeld);
+    }
     await options.cleanUp(context, { observation, isHeld, mayDelete });
     await watchPlugs(context, observation);
     await checkPairs(context, observation);
@@ -136,6 +140,19 @@ export async function runOnce(context: ActContext, options: RunOptions): Promise
   const known = { inventory: context.inventory, observation: last.observation, state };
   const found = [...problems.map(internalProblem), ...failures, ...visibilityProblems(known, last.decisions)];
   return { ...last, state, outcomes, problems: found };
+}
+
+/** Whether work that can wait may send requests: no failures are being counted, and the run has not acted. */
+export function isQuietRun({
+  decisions,
+  outcomes,
+  observation,
+}: Pick<RunResult, 'decisions' | 'outcomes' | 'observation'>): boolean {
+  return (
+    outcomes.length === 0 &&
+    decisions.every(({ kind }) => kind === 'none' || kind === 'blocked') &&
+    Object.values(observation.clusters).every(({ quorate }) => quorate)
+  );
 }
 
 function problemOf({ container }: Operation, error: ProxwardenError): PollProblem {

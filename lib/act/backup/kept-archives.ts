@@ -11,6 +11,7 @@ import { backupStoragesIn } from '../../model/inventory/backup-storages.ts';
 import { listBackupsViaNodes } from '../../observe/backups/backups.ts';
 import { archiveOf, storageOf } from '../../model/cluster/volid.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { State } from '../../model/state/state.ts';
 import type { ActContext } from '../operation/context.ts';
 import { setProtection } from '../operation/read-back.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
@@ -59,14 +60,20 @@ export async function findKeptArchives(
   return found;
 }
 
-/** Corrects the record of a guest that has failed back: the state may have been lost, or an archive deleted. */
+/** Whether archives are recorded, or the guest has failed back: the state may have been lost since. */
+export function mayHaveKeptArchives(state: State, { name, vmid }: ProtectedGuest): boolean {
+  const current = state.containers[name]?.current;
+  const hasReturned = current != null && current.epoch > 0 && current.vmid === vmid;
+  return hasReturned || recordedArchives(state, name).length > 0;
+}
+
+/** Corrects the record, because the state may have been lost, or an archive deleted. */
 export async function refreshKeptArchives(
   context: ActContext,
   guest: ProtectedGuest,
   current: Copy,
 ): Promise<void> {
-  const hasReturned = current.epoch > 0 && current.vmid === guest.vmid;
-  if (!hasReturned && recordedArchives(context.state.read(), guest.name).length === 0) return;
+  if (!mayHaveKeptArchives(context.state.read(), guest)) return;
   try {
     await findKeptArchives(context, guest, () => [current.node]);
   } catch (error) {

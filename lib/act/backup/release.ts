@@ -2,7 +2,9 @@
  * Removes the protection that a failover left on its backup. A failover protects the backup until the copy has its own.
  * If that backup was created later, or the storage did not respond at the end, the protection outlasts its purpose.
  */
-import type { BackupChoice } from '../../decide/backups/choose.ts';
+import { chooseBackup } from '../../decide/backups/choose.ts';
+import { knownMacs } from '../../decide/backups/identity.ts';
+import { copiesOf } from '../../decide/copies/find-copies.ts';
 import { isRecoveredAndBackedUp } from '../../decide/backups/pre-outage.ts';
 import { volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
@@ -15,49 +17,68 @@ import type { ActContext } from '../operation/context.ts';
 import { beginManualOperation, endManualOperation } from '../operation/manual-operation.ts';
 import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';
 import type { StepNote } from '../../model/step-note.ts';
-import { refreshKeptArchives } from './kept-archives.ts';
+import { refreshKeptArchives, mayHaveKeptArchives } from './kept-archives.ts';
+import { observeGuestsFresh } from '../operation/observe-fresh.ts';
 
-interface ReleaseInput {
-  readonly guest: ProtectedGuest;
-  /** The current copy, if it is in the guest's own cluster. */
-  readonly at: Copy | null;
-  /** The backup that a failover would choose now. */
-  readonly choice: BackupChoice | null;
-}
+const DAY_MS = 86_400_000;
 
 /**
- * Releases backups that are no longer needed. `guests`: their current status. A backup is needed until a failover would
- * choose another one, and the guest is neither busy nor in the error state.
+ * Releases, once a day, the backups that are no longer needed. A backup is needed until a failover would choose another
+ * one, and the guest is neither busy nor in the error state. `isHeld`: whether a guest must be left alone now.
  */
-export async function releaseBackups(context: ActContext, guests: readonly ReleaseInput[]): Promise<void> {
+export async function releaseBackups(context: ActContext, isHeld: (name: string) => boolean): Promise<void> {
+  const { inventory, state, runtime } = context;
+  const now = runtime.clock.now();
+  const before = state.read();
+  if (Math.abs(now - (before.releasedAt ?? now)) < DAY_MS || before.paused !== null) return;
+  await state.update((s) => void (s.releasedAt = now));
   const { operations } = context.operations.list();
-  const { containers, paused } = context.state.read();
-  if (paused !== null) return;
-  for (const { guest, at, choice } of guests) {
-    const { name } = guest;
-    const next = choice?.isEarlier === true ? undefined : choice?.chosen?.volid;
-    const busy = operations.some((op) => op.status === 'running' && op.container === name);
-    if (at === null || next === undefined || busy || containers[name]?.error != null) continue;
-    await refreshKeptArchives(context, guest, at);
-    if (choice?.chosen != null) await releasePreOutageBackups(context, name, choice.chosen);
-    for (const volid of stillProtectedBackups(operations, name)) {
-      if (archiveOf(volid) === archiveOf(next)) continue;
-      const data = { volid, target: { cluster: at.cluster, node: at.node }, weProtected: true };
-      const what = `${volid} no longer needs backup protection`;
-      const own = beginManualOperation(
-        context,
-        guest,
-        { kind: 'prune', reason: what, action: null, data },
-        { what, steps: ['lift protection'] },
-      );
-      try {
-        await runStep(own, { name: 'lift protection', run: unprotect });
-        endManualOperation(own, 'done', own.op.steps.at(-1)?.note ?? '');
-      } catch (error) {
-        rethrowUnlessStepFailed(error, context.signal);
-        endManualOperation(own, 'failed', `${messageOf(error)}; next attempt tomorrow`);
-      }
-    }
+  const guests = Object.values(inventory.guests).filter((guest) => {
+    const record = before.containers[guest.name];
+    const mayHaveAny =
+      (record?.kept ?? []).length > 0 ||
+      stillProtectedBackups(operations, guest.name).length > 0 ||
+      mayHaveKeptArchives(before, guest);
+    return mayHaveAny && guest.mode !== 'off' && record?.error == null && !isHeld(guest.name);
+  });
+  if (guests.length === 0) return;
+  const observation = await observeGuestsFresh(context, guests, { services: false });
+  for (const guest of guests) {
+    const record = before.containers[guest.name];
+    const { current } = copiesOf(guest, observation, record);
+    if (current === null) continue;
+    const { chosen, isEarlier } = chooseBackup(
+      observation.backups.filter(({ cluster }) => cluster === current.cluster),
+      { guest, current, macs: knownMacs(guest, current, observation, record), now },
+    );
+    if (chosen === null || isEarlier === true) continue;
+    await refreshKeptArchives(context, guest, current);
+    await releasePreOutageBackups(context, guest.name, chosen);
+    for (const volid of stillProtectedBackups(operations, guest.name))
+      if (archiveOf(volid) !== archiveOf(chosen.volid)) await release(context, guest, current, volid);
+  }
+}
+
+async function release(
+  context: ActContext,
+  guest: ProtectedGuest,
+  { cluster, node }: Copy,
+  volid: string,
+): Promise<void> {
+  const data = { volid, target: { cluster, node }, weProtected: true };
+  const what = `${volid} no longer needs backup protection`;
+  const own = beginManualOperation(
+    context,
+    guest,
+    { kind: 'prune', reason: what, action: null, data },
+    { what, steps: ['lift protection'] },
+  );
+  try {
+    await runStep(own, { name: 'lift protection', run: unprotect });
+    endManualOperation(own, 'done', own.op.steps.at(-1)?.note ?? '');
+  } catch (error) {
+    rethrowUnlessStepFailed(error, context.signal);
+    endManualOperation(own, 'failed', `${messageOf(error)}; next attempt tomorrow`);
   }
 }
 

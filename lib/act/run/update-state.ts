@@ -115,6 +115,7 @@ export async function applyObservation(
     if (count) {
       s.lastRunAt = now;
       s.ahead ??= { at: now, found: [] };
+      s.releasedAt ??= now;
       s.recentRuns = appendRunTime(s.recentRuns, now);
       s.everyMs = everyMs;
       forgetRemovedGuests(s, inventory, now);

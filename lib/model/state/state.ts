@@ -333,6 +333,8 @@ export const State = z.object({
    * `kept`, since older versions that share the state drop that field, but preserve this one.
    */
   told: z.record(z.string(), z.string()),
+  /** When a run last looked for backups that no longer need protection. */
+  releasedAt: z.number().optional(),
   /**
    * The daily readiness check: when it was last due, and what would block failovers if a node failed. Null: no run yet.
    */

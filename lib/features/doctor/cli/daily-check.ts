@@ -1,10 +1,8 @@
 /** Runs the `doctor` checks once a day during check-and-failover, to report lost protection before it is needed. */
-import type { RunResult } from '../../../act/check-and-failover.ts';
-import { releaseBackups } from '../../../act/backup/release.ts';
+import { isQuietRun, type RunResult } from '../../../act/check-and-failover.ts';
 import { recheckTime } from '../../../decide/nodes/recheck-after-return.ts';
 import { earlyWarnings } from '../decide/early-warnings.ts';
 import { withoutSuspensions } from '../decide/predictions/consequences.ts';
-import { buildDoctorContext } from '../decide/context.ts';
 import { messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
 import { runDiagnosis } from './diagnose.ts';
 import type { Session } from '../../../cli/session.ts';
@@ -30,7 +28,7 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
   const isDue =
     ahead !== null &&
     (Math.abs(now - ahead.at) >= (hasFindings ? RETRY_MS : DAY_MS) || now >= (recheckAt ?? Infinity));
-  // A broken inventory has already been reported, and it is no reason to release a backup.
+  // A broken inventory has already been reported.
   if (!isDue || inventory.standIn !== undefined || !isQuietRun(result)) return result.state;
   try {
     const input = { inventory, stateDir: state.dir, cluster: undefined, only: undefined };
@@ -58,11 +56,6 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
         .map(({ container, outcome }) => [container, outcome]),
     );
     const after = await state.update((s) => void (s.ahead = { at: now, found, ifNodeDies }));
-    const { clusters } = buildDoctorContext(inventory, facts);
-    await releaseBackups(
-      session,
-      clusters.flatMap(({ containers }) => containers),
-    );
     return await reportTrialWeek(session, after);
   } catch (error) {
     rethrowUnlessExpected(error, invocation.signal);
@@ -79,12 +72,4 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
         : { found: ahead.found, at: ahead.found.length > 0 ? now : now - DAY_MS + RETRY_MS };
     return state.update((s) => void (s.ahead = retry));
   }
-}
-
-function isQuietRun({ decisions, outcomes, observation }: RunResult): boolean {
-  return (
-    outcomes.length === 0 &&
-    decisions.every(({ kind }) => kind === 'none' || kind === 'blocked') &&
-    Object.values(observation.clusters).every(({ quorate }) => quorate)
-  );
 }
