@@ -20,7 +20,11 @@ export function exitCodeOf(result: RunResult): ExitCode {
   if (kinds.includes('blocked') || stopped || needsAction || result.findings.length > 0) return EXIT.blocked;
   const code = verdictExitCode(
     result.decisions.filter(
-      (d) => !result.outcomes.some((o) => o.container === d.container && o.outcome.status === 'done'),
+      (d) =>
+        !result.outcomes.some(
+          ({ container, outcome }) =>
+            container === d.container && outcome.status === 'done' && outcome.isDown !== true,
+        ),
     ),
   );
   // All checks pass, but a cluster is unreachable, so none of its guests could be failed over.

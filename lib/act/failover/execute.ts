@@ -35,6 +35,7 @@ import type { OperationOutcome } from '../operation/outcome.ts';
 import { QueuedError, acquiresSlotLater, whyQueued } from '../operation/restore-slot.ts';
 import { withNextStep } from '../operation/repeat-reads.ts';
 import { isRollbackOfFailure, phaseOf } from '../../model/phase.ts';
+import { endOnOutdatedView } from './outdated-resume.ts';
 
 /** An older operation ends as `error` when resumed, because too much may have changed, unless it has succeeded. */
 const RESUME_LIMIT_MS = 2 * 3_600_000;
@@ -186,6 +187,8 @@ async function run(context: OperationContext): Promise<OperationOutcome> {
     case 'restart':
       break;
   }
+  const outdated = op.kind === 'failover' ? await endOnOutdatedView(context, actionOf(op)) : null;
+  if (outdated !== null) return outdated;
   // A copy that passed its checks is a success, however late the remaining steps run (rule 8). None of them starts a
   // guest.
   const succeeded = op.kind === 'failover' && phaseOf(op) === 'verified';

@@ -42,7 +42,9 @@ import { archiveOriginal, archiveStepNames } from './archive-original.ts';
 import { vmidAdvice } from './vmid-advice.ts';
 import { repeating } from '../operation/repeat-reads.ts';
 import { currentSource, plannedSource } from '../../model/copies/copy-source.ts';
+import type { AttemptCopy } from '../copy/restore/restore-once.ts';
 import { driverOf } from '../copy/source-drivers.ts';
+import { readStatus } from '../copy/start/verify.ts';
 
 /** The steps before the copy is created, in order. `onProven` receives whether the source's node is fenced. */
 function preparationSteps(
@@ -154,14 +156,26 @@ export async function runFailover(
         ...warnings,
       ].join('; '),
     };
+  // The final steps may have taken hours, or followed an interruption.
+  const isDown = action.stopped === undefined && (await readStatus(context, copy))?.status !== 'running';
+  const prefix = op.data.failback === true ? 'failback complete, ' : '';
   return {
     status: 'done',
+    ...(isDown ? { isDown } : {}),
     text: [
-      `${op.data.failback === true ? 'failback complete, ' : ''}${op.container} ${action.stopped === undefined ? 'is running' : 'is'} on ${copy.node} as ${guestLabel(copy)}${action.stopped === undefined ? '' : ', stopped as before'}`,
+      `${prefix}${op.container} ${whereaboutsText(copy, action, isDown)}`,
       ...warnings,
       ...vmidAdvice(context, action, copy),
     ].join('; '),
   };
+}
+
+function whereaboutsText(copy: AttemptCopy, { stopped }: FailoverAction, isDown: boolean): string {
+  const place = `on ${copy.node} as ${guestLabel(copy)}`;
+  if (stopped !== undefined) return `is ${place}, stopped as before`;
+  return isDown
+    ? `passed its checks ${place}, but ${copy.node} no longer reports it as running`
+    : `is running ${place}`;
 }
 
 /** The operator may want to recover data from a replica that is newer than the restored backup. */

@@ -79,7 +79,7 @@ function recordAfterOutcome(
   before: GuestState,
   { op, outcome, now }: { op: Operation; outcome: OperationOutcome; now: number },
 ): GuestState {
-  const { status, text, whileAlive } = outcome;
+  const { status, text, whileAlive, isDown = false } = outcome;
   const record = { ...before };
   if (wasUnsuccessful(op)) record.undone = { times: (before.undone?.times ?? 0) + 1, at: now };
   if (outcome.calledOff === true) record.calledOff = (before.calledOff ?? 0) + 1;
@@ -101,7 +101,7 @@ function recordAfterOutcome(
       // An operator stopped the original, so its copy must stay stopped too.
       ...(op.action?.stopped === 'by-hand' ? { stoppedCopy: stoppedCopyKey(copy) } : {}),
     });
-  if (status === 'done' && VERIFIED_KINDS.has(op.kind) && op.action?.stopped === undefined)
+  if (status === 'done' && VERIFIED_KINDS.has(op.kind) && op.action?.stopped === undefined && !isDown)
     Object.assign(record, healthyVerdict(op, now));
   return record;
 }

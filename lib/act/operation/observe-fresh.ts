@@ -4,13 +4,15 @@ import { recordReachability } from '../../decide/nodes/unreachable-since.ts';
 import { wrongPlugAlarm, recordWrongPlugs } from '../../decide/nodes/wrong-plug.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
-import type { State } from '../../model/state/state.ts';
+import type { GuestState, State } from '../../model/state/state.ts';
 import type { ObserveInput } from '../../observe/input.ts';
 import { observe } from '../../observe/observe.ts';
 import type { ActContext } from './context.ts';
 
 type Options = Partial<Pick<ObserveInput, 'backups' | 'services' | 'suspects' | 'requestedBackup'>> & {
   readonly neighbours?: boolean;
+  /** What a journal knows about the guests, and the state does not yet. */
+  readonly assumed?: Partial<GuestState>;
 };
 
 /**
@@ -29,7 +31,14 @@ export function observeGuestFresh(
 export async function observeGuestsFresh(
   context: ActContext,
   guests: readonly ProtectedGuest[],
-  { neighbours = false, backups = true, services = true, suspects = [], requestedBackup }: Options = {},
+  {
+    neighbours = false,
+    backups = true,
+    services = true,
+    suspects = [],
+    requestedBackup,
+    assumed,
+  }: Options = {},
 ): Promise<Observation> {
   const { runtime, apis, state, signal, timeouts } = context;
   const inventory = {
@@ -50,7 +59,7 @@ export async function observeGuestsFresh(
     inventory,
     // Copies of other guests may come from the cache, but all possible copies of these guests are read.
     useCachedCopies: true,
-    state: withoutCachedCopies(state.read(), focus),
+    state: withRecords(state.read(), focus, { ...assumed, resting: {}, running: {} }),
     apis,
     runtime,
     signal,
@@ -78,10 +87,10 @@ export async function observeGuestsFresh(
   return seen;
 }
 
-/** Returns the state without the cached copies of these guests, so that they are read again. */
-function withoutCachedCopies(state: State, names: ReadonlySet<string>): State {
+/** Returns the state with these fields in the records of the named guests. */
+function withRecords(state: State, names: ReadonlySet<string>, fields: Partial<GuestState>): State {
   const guests = Object.entries(state.containers).map(([name, record]) =>
-    names.has(name) ? ([name, { ...record, resting: {}, running: {} }] as const) : ([name, record] as const),
+    names.has(name) ? ([name, { ...record, ...fields }] as const) : ([name, record] as const),
   );
   return { ...state, containers: Object.fromEntries(guests) };
 }

@@ -19,6 +19,8 @@ export interface OperationOutcome {
    * stay down because a decision is pending.
    */
   readonly whileAlive?: true;
+  /** For `done`: the copy has passed its checks, but its node no longer reports it as running. */
+  readonly isDown?: true;
   /** A start or restart in place has ended before the guest was tried, so it does not count as a restart. */
   readonly calledOff?: boolean;
 }

@@ -1,0 +1,45 @@
+/**
+ * Ends an interrupted failover that resumes on an outdated view. A node that missed the failover does not know its
+ * copy, so the remaining steps would fail as if the target were at fault, and the copy's newer data would be given up.
+ */
+import { nodesThatMissedFailover, outdatedText } from '../../decide/copies/outdated-view.ts';
+import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
+import type { FailoverAction } from '../../model/decision.ts';
+import { phaseOf } from '../../model/phase.ts';
+import { emptyGuestState } from '../../model/state/state.ts';
+import { resultingCopy } from '../operation/end.ts';
+import { observeGuestFresh } from '../operation/observe-fresh.ts';
+import type { OperationOutcome } from '../operation/outcome.ts';
+import type { OperationContext } from '../operation/steps.ts';
+
+/**
+ * Returns null if the failover can continue. Otherwise it records the copy as the current one, so that the following
+ * runs recognize the view too, and advise how to recover.
+ */
+export async function endOnOutdatedView(
+  context: OperationContext,
+  { from, sourceAlive }: FailoverAction,
+): Promise<OperationOutcome | null> {
+  const { op, guest, state } = context;
+  const phase = phaseOf(op);
+  const current = resultingCopy(op);
+  if (current === null || (phase !== 'starting' && phase !== 'verified')) return null;
+  const before = state.read();
+  const missed = new Set(nodesThatMissedFailover({ ...before.containers[guest.name], current }, before));
+  // A poll may have seen the failed node since, and then the state no longer shows that it was offline.
+  if (!sourceAlive && from.cluster === current.cluster) missed.add(from.node);
+  if (missed.size === 0) return null;
+  const assumed = { current, missedBy: { epoch: current.epoch, nodes: [...missed] } };
+  const seen = await observeGuestFresh(context, guest, { backups: false, services: false, assumed });
+  const view = seen.clusters[current.cluster];
+  const entry = outdatedCopy(seen, current);
+  if (view === undefined || entry === undefined) return null;
+  await state.update((s) => {
+    s.containers[guest.name] = { ...(s.containers[guest.name] ?? emptyGuestState()), ...assumed };
+  });
+  return {
+    status: 'failed',
+    text: `it cannot be completed, because ${outdatedText(view, entry)}`,
+    next: `run \`proxwarden status ${guest.name}\` to see how to recover`,
+  };
+}

@@ -1,0 +1,15 @@
+- cron
+- 'after /POST .nodes.pve2.lxc.1000101.status.start/: runner dies'
+- kill pve1
+- cron 3
+- expect exit killed
+- wait 1m
+- kill pve2
+- plug pve1 on
+- wait 5m
+- cron
+- expect said /cannot be completed, because pve1 missed the failover of web/
+- cron
+- expect recorded web as 1000101 on pve2
+- expect decision of web is blocked outdated
+- expect alert for web

@@ -1,0 +1,12 @@
+cluster: home
+api: $two-nodes
+canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
+nodes:
+  pve1: $plug-with-on
+  pve2: $plug-with-on
+defaults: $automatic
+containers:
+  web:
+    vmid: 101
+    nodes: [pve2]
+    checks: [http: 'http://10.0.0.101/']

@@ -1,0 +1,23 @@
+- cron
+- 'before /POST .nodes.pve2.vzdump/: runner dies'
+- kill pve1
+- cron 3
+- expect exit killed
+- wait 1m
+- kill pve2
+- plug pve1 on
+- wait 5m
+- cron
+- expect not said /is running on pve2/
+- expect said /cannot be completed, because pve1 missed the failover of web/
+- cron
+- expect said /power off pve1, power on pve2, then power on pve1/
+- plug pve1 off
+- revive pve2
+- wait 2m
+- plug pve1 on
+- wait 2m
+- cron 2
+- expect running web on pve2
+- expect no error of web
+- expect exit 0

@@ -1,0 +1,14 @@
+- cron
+- 'before /POST .nodes.pve2.vzdump/: runner dies'
+- kill pve1
+- cron 3
+- expect exit killed
+- plug pve1 on
+- wait 2m
+- kill pve2
+- wait 5m
+- cron
+- expect not said /web is running on pve2/
+- expect said /pve2 no longer reports it as running/
+- expect verdict of web unhealthy
+- expect exit 3
