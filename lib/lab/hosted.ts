@@ -21,13 +21,16 @@ export function followOtherLabs(
         const node = other.spec.nodes.find(({ ip }) => ip === server);
         if (node === undefined || other.lab === lab) continue;
         let wasUp = true;
-        other.lab.onChange(() => {
+        const update = (): void => {
           const { power, network } = other.lab.nodeStatus().find(({ name }) => name === node.name) ?? {};
-          if ((power === 'on' && network === 'up') === wasUp) return;
+          const isConnected = lab.nodeStatus().some((own) => own.network === 'up');
+          if ((power === 'on' && network === 'up' && isConnected) === wasUp) return;
           wasUp = !wasUp;
           if (wasUp) lab.mount(id);
           else lab.unmount(id);
-        });
+        };
+        other.lab.onChange(update);
+        lab.onChange(update);
       }
 }
 
@@ -38,10 +41,12 @@ function follow({ spec, core, nodes, guests }: World, address: string, apply: (u
   const node = spec.nodes.find(({ ip, secondIp }) => ip === address || secondIp === address);
   const guest = guestsOf(spec).find(({ services = [] }) => services.some(({ host }) => host === address));
   if (node === undefined && guest === undefined) return;
+  // A stand-alone node needs no network to reach a server on itself.
+  const isAlone = spec.nodes.length === 1;
   const isUp = (): boolean =>
     node === undefined
       ? guests.running().some(({ services }) => services.some(({ host, up }) => up && host === address))
-      : nodes.get(node.name).power === 'on' && nodes.get(node.name).network === 'up';
+      : nodes.get(node.name).power === 'on' && (isAlone || nodes.get(node.name).network === 'up');
   let wasUp = true;
   const update = (): void => {
     if (isUp() === wasUp) return;

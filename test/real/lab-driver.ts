@@ -116,7 +116,7 @@ export class LabDriver implements Driver {
       certificatesEnd: clock.now() + YEAR_MS,
       hex: countingHex(7),
       runnerAt: world.runnerAt,
-      bootedAt: 0,
+      bootOf: () => 0,
       realOwners: false,
       isAlive: (pid) => this.#runners.has(pid),
       detach: (args, variables) => {

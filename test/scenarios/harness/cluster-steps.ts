@@ -29,7 +29,7 @@ export async function admin(stage: Stage, call = ''): Promise<string> {
 }
 
 export async function backUp(stage: Stage, vmid = '', storage = ''): Promise<void> {
-  const node = stage.lab.status().containers.find((c) => c.vmid === Number(vmid))?.node ?? '';
+  const node = stage.labs.containers().find((c) => c.vmid === Number(vmid))?.node ?? '';
   await admin(
     stage,
     `POST /nodes/${node}/vzdump vmid=${vmid} storage=${storage} mode=snapshot compress=zstd`,
@@ -105,7 +105,8 @@ export function plugs({ labs }: Stage, how = ''): void {
   }
 }
 
-export function plug({ lab }: Stage, name = '', how = ''): void {
+export function plug({ labs }: Stage, name = '', how = ''): void {
+  const lab = labs.all.find((one) => one.hasNode(name)) ?? labs.main;
   if (how === 'bypassed') lab.bypassed.add(name);
   else lab.bypassed.delete(name);
   if (how === 'stuck') lab.stuck.add(name);

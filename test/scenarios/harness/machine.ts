@@ -37,13 +37,13 @@ export interface Surroundings {
   readonly runnerAt: string;
   /** The guest that is the runners' machine. */
   readonly runnerIn?: { readonly name: string; readonly mac: string } | undefined;
-  /** When the runners' machine was started. */
-  readonly bootedAt: number;
+  /** When a runner's machine was started. */
+  bootOf(runner: Runner): number;
   /** Operations belong to the real processes that carry them out. */
   readonly realOwners: boolean;
   isAlive(pid: number): boolean;
   /** Starts a command line without waiting for it. */
-  detach(argv: readonly string[], variables: Readonly<Record<string, string>>): void;
+  detach(argv: readonly string[], variables: Readonly<Record<string, string>>, who: string): void;
 }
 
 export function runtimeOf(
@@ -60,7 +60,10 @@ export function runtimeOf(
     sleep: (ms: number, signal?: AbortSignal) =>
       runner.alive(clock.sleep(Math.ceil(ms) + runner.now() - clock.now(), signal)),
   };
-  const host = runner.machine?.node ?? 'runner';
+  const host = runner.node ?? 'runner';
+  const address = [...network.nodes].find(([, node]) => node === runner.standalone)?.[0] ?? around.runnerAt;
+  const reaches = (server: string, what: 'alerts' | 'plugs'): boolean =>
+    responds(server, labs.all, network, { from: runner.standalone, what });
   const its = {
     handle: async (node: string, request: LabRequest) =>
       node === NTFY_HOST
@@ -68,13 +71,15 @@ export function runtimeOf(
         : labs.serve(node, request, runner),
   };
   const api = labDispatcher(its, clock, (origin) => {
-    const address = resolve(new URL(origin).hostname, labs.all, network);
-    if (address === null) throw new LabUnreachable(origin, 'timeout');
-    return labs.nodeAt(address);
+    const resolved = resolve(new URL(origin).hostname, labs.all, network, runner.standalone);
+    if (resolved === null) throw new LabUnreachable(origin, 'timeout');
+    return labs.nodeAt(resolved);
   });
   const plugsAt = (origin: string): string => {
-    if (!responds(new URL(origin).hostname, labs.all, network)) throw new LabUnreachable(origin, 'timeout');
-    return new URL(origin).hostname === NTFY_HOST ? NTFY_HOST : PLUGS;
+    const { hostname } = new URL(origin);
+    if (!reaches(hostname, hostname === NTFY_HOST ? 'alerts' : 'plugs'))
+      throw new LabUnreachable(origin, 'timeout');
+    return hostname === NTFY_HOST ? NTFY_HOST : PLUGS;
   };
   return {
     clock: own,
@@ -88,9 +93,7 @@ export function runtimeOf(
     dispatcher: () => Promise.resolve(api),
     httpDispatcher: () => Promise.resolve(labDispatcher(its, clock, plugsAt)),
     probe: (spec, signal) =>
-      runner.alive(
-        probeLab(spec, { labs: labs.all, network, clock, signal, from: runner.machine?.node ?? null }),
-      ),
+      runner.alive(probeLab(spec, { labs: labs.all, network, clock, signal, from: runner.node })),
     exec: async ({ file, env, signal }) => {
       const hook = file.slice(file.lastIndexOf('/') + 1);
       const code = around.hookCodes.get(hook) ?? 0;
@@ -104,7 +107,7 @@ export function runtimeOf(
       return { exitCode: code, stdout: '', stderr: code === 0 ? '' : 'no' };
     },
     mail: async ({ server, subject, to, text }, limitMs, signal) => {
-      if (!responds(server.host, labs.all, network)) {
+      if (!reaches(server.host, 'alerts')) {
         await runner.alive(clock.sleep(limitMs, signal));
         throw new FailedError(`${server.host} does not respond`);
       }
@@ -123,7 +126,7 @@ export function runtimeOf(
             distrusted: null,
           }),
     detach: (words, more) => {
-      around.detach(words.slice(0, words.indexOf('--inventory')), more);
+      around.detach(words.slice(0, words.indexOf('--inventory')), more, runner.name);
       return Promise.resolve();
     },
     shell: ({ node, order, signal }) =>
@@ -134,9 +137,9 @@ export function runtimeOf(
       ),
     machine: () =>
       Promise.resolve({
-        addresses: [around.runnerAt],
+        addresses: [address],
         macs: around.runnerIn === undefined ? [] : [around.runnerIn.mac],
-        upMs: clock.now() - around.bootedAt,
+        upMs: clock.now() - around.bootOf(runner),
       }),
     route: (to) => Promise.resolve(routeTo(to, network)),
     ...(around.realOwners

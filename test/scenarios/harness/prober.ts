@@ -5,7 +5,8 @@ import type { ProbeSpec } from '../../../lib/model/inventory/probe.ts';
 import type { LabControl } from '../../../lib/lab/types.ts';
 import { NO_ROUTE_MS } from '../../../lib/lab/cluster/power.ts';
 import { formatDuration } from '../../../lib/util/units.ts';
-import { resolve, type Topology } from './routes.ts';
+import type { Destination } from './links.ts';
+import { passes, resolve, type Topology } from './routes.ts';
 
 /**
  * The answer that a step sets for an address: success, a refusal, or no response. `other`: a service responds, but not as
@@ -101,35 +102,33 @@ export async function probeLab(
 }
 
 function meet(spec: ProbeSpec, labs: readonly LabControl[], network: Network, from: string | null): Answer {
-  if (network.runnerCut || isCut(labs, from)) return 'nothing';
+  if (network.runnerCut || (network.links === undefined && isCut(labs, from))) return 'nothing';
+  const reaches = (to: Destination): boolean =>
+    passes(from, to, labs, network) &&
+    (to.node === undefined || to.node === from || labs.some((lab) => isUp(lab, to.node)));
   const [name, port] = addressOf(spec);
-  const host = resolve(name, labs, network);
+  const host = resolve(name, labs, network, from);
   if (host === null) return 'nothing';
   const address = `${host}:${port}`;
   const forced = network.forced.get(address);
   if (forced !== undefined && forced !== 'other') return forced;
-  if (network.outside.has(address)) return forced ?? 'ok';
+  if (network.outside.has(address)) return reaches({ what: 'canaries' }) ? (forced ?? 'ok') : 'nothing';
   const node = network.nodes.get(host);
-  if (node !== undefined)
-    return spec.kind === 'ping' && labs.some((lab) => isUp(lab, node)) ? 'ok' : 'nothing';
+  if (node !== undefined) return spec.kind === 'ping' && reaches({ what: 'ping', node }) ? 'ok' : 'nothing';
   // A running copy refuses connections where no service listens. Without a running copy, the address is silent.
   const copy = labs
-    .flatMap((lab) =>
-      lab
-        .running()
-        .filter(
-          ({ linkDown, services }) => linkDown !== true && services.some((service) => service.host === host),
-        )
-        .map((runningCopy) => ({ ...runningCopy, lab })),
+    .flatMap((lab) => lab.running())
+    .filter(
+      ({ linkDown, services }) => linkDown !== true && services.some((service) => service.host === host),
     )
-    .find(({ lab, node: on }) => isUp(lab, on));
+    .find(({ node: on }) => reaches({ what: 'guests', node: on }));
   if (copy === undefined) return 'nothing';
   if (spec.kind === 'ping') return 'ok';
   return copy.services.some((service) => service.port === port && service.up) ? (forced ?? 'ok') : 'refused';
 }
 
 /**
- * Whether the network of a node is cut. The containers on the node itself would still respond to it, but that is not simulated,
+ * Whether the network of a cluster node is cut. The containers on the node itself would still respond to it, but that is not simulated,
  * because no decision depends on it.
  */
 function isCut(labs: readonly LabControl[], node: string | null): boolean {

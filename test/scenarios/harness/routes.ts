@@ -4,6 +4,7 @@ import { macOf } from '../../../lib/lab/build.ts';
 import type { LabControl } from '../../../lib/lab/types.ts';
 import type { HostRoute } from '../../../lib/model/runtime.ts';
 import { isPublic } from '../../../lib/util/address.ts';
+import type { Destination, Links } from './links.ts';
 import type { WorldFile } from './world.ts';
 
 /** The address of a backup server to which the world gives none. */
@@ -18,12 +19,16 @@ export interface Topology {
   readonly names?: Readonly<Record<string, string>>;
   /** The guests that serve something, by address. */
   readonly guestsAt?: ReadonlyMap<string, { readonly name: string; readonly mac: string }>;
+  /** The links of stand-alone nodes that run ProxWarden. */
+  readonly links?: Links | undefined;
 }
 
-export function topologyOf({ router, nameServer, names, containers, vms }: WorldFile): Topology {
+export function topologyOf({ router, nameServer, names, others, ...first }: WorldFile): Topology {
   const guestsAt = new Map(
-    [...containers, ...vms].flatMap(({ name, vmid, serves }) =>
-      serves.map(({ host }) => [host, { name, mac: macOf(vmid).toUpperCase() }] as const),
+    [first, ...Object.values(others)].flatMap(({ containers, vms }, net) =>
+      [...containers, ...vms].flatMap(({ name, vmid, serves }) =>
+        serves.map(({ host }) => [host, { name, mac: macOf(net * 1_000_000 + vmid).toUpperCase() }] as const),
+      ),
     ),
   );
   return { router, nameServer, names, guestsAt };
@@ -43,18 +48,44 @@ export function routeTo(host: string, { router, nameServer, names, guestsAt }: T
 }
 
 /** The address of a host; null: its name server or the router in front of it is a guest that doesn't work. */
-export function resolve(host: string, labs: readonly LabControl[], topology: Topology): string | null {
+export function resolve(
+  host: string,
+  labs: readonly LabControl[],
+  topology: Topology,
+  from: string | null,
+): string | null {
   const { address, nameServers, gateway } = routeTo(host, topology);
   const needed = [...nameServers, ...(gateway === null ? [] : [gateway])];
-  return needed.every((each) => responds(each, labs, topology)) ? (address ?? host) : null;
+  return needed.every((each) => responds(each, labs, topology, { from, what: 'canaries' }))
+    ? (address ?? host)
+    : null;
 }
 
-/** Whether a request gets to a host. Machines that are not guests always respond. */
-export function responds(host: string, labs: readonly LabControl[], topology: Topology): boolean {
-  const address = resolve(host, labs, topology);
+/** Whether a request gets to a host. Machines that are not guests always respond; `what` is their kind. */
+export function responds(
+  host: string,
+  labs: readonly LabControl[],
+  topology: Topology,
+  { from, what }: { readonly from: string | null; readonly what: 'canaries' | 'plugs' | 'alerts' },
+): boolean {
+  const address = resolve(host, labs, topology, from);
   if (address === null) return false;
-  if (topology.guestsAt?.has(address) !== true) return true;
-  return labs.some((lab) =>
-    lab.running().some(({ services }) => services.some((service) => service.host === address && service.up)),
-  );
+  if (topology.guestsAt?.has(address) !== true) return passes(from, { what }, labs, topology);
+  return labs
+    .flatMap((lab) => lab.running())
+    .some(
+      ({ node, services }) =>
+        services.some((service) => service.host === address && service.up) &&
+        passes(from, { what: 'guests', node }, labs, topology),
+    );
+}
+
+/** Whether no fault of a stand-alone node's links is in the way. `from`: the runner's node, if it is on one. */
+export function passes(
+  from: string | null,
+  to: Destination,
+  labs: readonly LabControl[],
+  { links }: Topology,
+): boolean {
+  return from === null || links === undefined || links.passes(from, to, labs);
 }

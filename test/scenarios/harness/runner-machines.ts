@@ -6,8 +6,8 @@ import type { State } from '../../../lib/model/state/state.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { openState } from '../../../lib/state/store.ts';
 import { CLUSTER_MOUNT, ClusterFs, mountLine, type Machine } from './cluster-fs.ts';
+import type { Labs } from './labs.ts';
 import { Runner, runners, type Disk } from './runner.ts';
-import type { StagedLab } from './staged-lab.ts';
 import type { WorldFile } from './world.ts';
 
 /** The directory in which runners on nodes keep their state. */
@@ -21,36 +21,49 @@ export class RunnerMachines {
   readonly alive = new Map<number, Runner>();
   readonly #folder: string;
   readonly #clock: VirtualClock;
-  readonly #lab: StagedLab;
+  readonly #labs: Labs;
+  /** The stand-alone nodes that run ProxWarden, and when each has booted; null: it is off. */
+  readonly #bootedAt = new Map<string, number | null>();
   readonly #realOwners: boolean;
   #pids = 100;
 
   constructor(
-    { stateFs, onNodes }: WorldFile,
-    around: { folder: string; clock: VirtualClock; lab: StagedLab; realOwners: boolean },
+    { stateFs, onNodes, cluster }: WorldFile,
+    around: { folder: string; clock: VirtualClock; labs: Labs; realOwners: boolean },
   ) {
     this.#folder = around.folder;
     this.#clock = around.clock;
-    this.#lab = around.lab;
+    this.#labs = around.labs;
+    const inCluster = onNodes && cluster !== null;
+    if (onNodes && !inCluster) for (const { name } of around.labs.nodes()) this.#bootedAt.set(name, 0);
     this.#realOwners = around.realOwners;
     writeFileSync(
       this.#mounts,
-      [mountLine('/', 'ext4'), mountLine(around.folder, stateFs), onNodes ? CLUSTER_MOUNT : ''].join(''),
+      [mountLine('/', 'ext4'), mountLine(around.folder, stateFs), inCluster ? CLUSTER_MOUNT : ''].join(''),
     );
-    this.clusterFs = onNodes ? new ClusterFs(around.folder, around.lab) : null;
-    this.#lab.onChange(() => this.#follow());
+    this.clusterFs = inCluster ? new ClusterFs(around.folder, around.labs.main) : null;
+    if (onNodes) for (const lab of around.labs.all) lab.onChange(() => this.#follow());
   }
 
   /** Applies changes of the nodes to the runners on them. */
   #follow(): void {
-    const { clusterFs } = this;
-    if (clusterFs === null) return;
     // The runner that caused the change may be dead by now.
-    runners.exit(() => clusterFs.settle());
-    const off = new Set(
-      this.#lab.status().nodes.flatMap(({ name, power }) => (power === 'off' ? [name] : [])),
-    );
-    for (const runner of this.alive.values()) if (off.has(runner.machine?.node ?? '')) runner.die();
+    runners.exit(() => this.clusterFs?.settle());
+    for (const { name, power } of this.#labs.all.flatMap((lab) => lab.nodeStatus())) {
+      if (power === 'off') this.kill(name);
+      if (this.#bootedAt.has(name))
+        this.#bootedAt.set(name, power === 'off' ? null : (this.#bootedAt.get(name) ?? this.#clock.now()));
+    }
+  }
+
+  /** Kills the runners on a node. */
+  kill(node: string): void {
+    for (const runner of this.alive.values()) if (runner.node === node) runner.die();
+  }
+
+  /** When a runner's stand-alone node has booted. Null: it is off. Undefined: the runner is elsewhere. */
+  bootOf(who: string): number | null | undefined {
+    return this.#bootedAt.get(who);
   }
 
   /** Suspends the runners on a node, as if they or their machine were suspended. */
@@ -64,7 +77,7 @@ export class RunnerMachines {
 
   #machineOf(who: string): Machine | null {
     const { clusterFs } = this;
-    return clusterFs !== null && this.#lab.hasNode(who) ? { node: who, fs: clusterFs } : null;
+    return clusterFs !== null && this.#labs.main.hasNode(who) ? { node: who, fs: clusterFs } : null;
   }
 
   /** A new run of a command line. */
@@ -77,6 +90,7 @@ export class RunnerMachines {
       pid: this.#realOwners ? process.pid : (this.#pids += 1),
       clock: this.#clock,
       machine: this.#machineOf(name),
+      standalone: this.#bootedAt.has(name) ? name : null,
       disk: this.disk,
       mounts: this.#mounts,
       ...more,

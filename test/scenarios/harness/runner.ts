@@ -19,7 +19,9 @@ export class Runner {
   pid: number;
   /** The command line. */
   readonly command: string;
-  /** The node that it runs on; null: another machine. */
+  /** The stand-alone node that it runs on; null: another machine. */
+  readonly standalone: string | null;
+  /** The cluster node that it runs on; null: another machine. */
   readonly machine: Machine | null;
   /** The file with its machine's mounts; null: those of the real machine. */
   readonly mounts: string | null;
@@ -49,6 +51,7 @@ export class Runner {
     command?: string;
     clock: Clock;
     machine?: Machine | null;
+    standalone?: string | null;
     mounts?: string;
     writesLeft?: number | undefined;
     callsLeft?: number | undefined;
@@ -59,6 +62,7 @@ export class Runner {
     this.pid = options.pid;
     this.command = options.command ?? '';
     this.machine = options.machine ?? null;
+    this.standalone = options.standalone ?? null;
     this.mounts = options.mounts ?? null;
     this.#clock = options.clock;
     this.writesLeft = options.writesLeft ?? null;
@@ -68,6 +72,11 @@ export class Runner {
     this.died = new Promise((resolve) => {
       this.#bury = resolve;
     });
+  }
+
+  /** The node that it runs on; null: another machine. */
+  get node(): string | null {
+    return this.machine?.node ?? this.standalone;
   }
 
   die(): void {

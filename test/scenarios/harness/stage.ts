@@ -9,6 +9,7 @@ import { watchFiles } from './files.ts';
 import { countingHex } from './hex.ts';
 import { scratchFolder } from '../../scratch.ts';
 import { Labs } from './labs.ts';
+import { Links } from './links.ts';
 import { Log } from './log.ts';
 import { runtimeOf, type Surroundings } from './machine.ts';
 import { personAt } from './people.ts';
@@ -91,7 +92,6 @@ export class Stage implements Surroundings {
     this.runnerIn = host === undefined ? undefined : { name: host.name, mac: macOf(host.vmid).toUpperCase() };
     this.folder = scratchFolder('scenario');
     this.#scenario = options.scenario ?? null;
-    mkdirSync(join(this.folder, 'inventory'));
     if (this.#scenario !== null && existsSync(join(this.#scenario, 'hooks')))
       cpSync(join(this.#scenario, 'hooks'), join(this.folder, 'inventory', 'hooks'), { recursive: true });
     this.inventory(options.inventory);
@@ -102,6 +102,7 @@ export class Stage implements Surroundings {
       forced: new Map(),
       nodes,
       onBattery: new Set(),
+      links: world.onNodes && world.cluster === null ? new Links() : undefined,
       ...topologyOf(world),
     };
     this.labs = new Labs(world, { clock: this.clock, network: this.network, hex: countingHex });
@@ -121,10 +122,12 @@ export class Stage implements Surroundings {
     }
   }
 
-  /** Writes the inventory. Several YAML documents become several files, one per cluster. */
-  inventory(text: string): void {
+  /** Writes the inventory. Several YAML documents become several files, one per cluster. `who`: only for that runner. */
+  inventory(text: string, who?: string): void {
+    const folder = join(this.folder, who === undefined ? 'inventory' : `inventory-${who}`);
+    mkdirSync(folder, { recursive: true });
     for (const [index, part] of text.split(/^---\n/m).entries())
-      writeFileSync(join(this.folder, 'inventory', index === 0 ? 'home.yaml' : `other-${index}.yaml`), part);
+      writeFileSync(join(folder, index === 0 ? 'home.yaml' : `other-${index}.yaml`), part);
   }
 
   #events(): void {
@@ -161,12 +164,12 @@ export class Stage implements Surroundings {
   }
 
   /** Runs check-and-failover in the same second on those of the nodes that are on. Waits for nothing. */
-  async cronOn(nodes: readonly string[]): Promise<void> {
+  async cronOn(nodes: readonly string[], flags: readonly string[] = []): Promise<void> {
     await this.#nextMinute();
-    const on = this.lab.status().nodes.flatMap(({ name, power }) => (power === 'on' ? [name] : []));
+    const on = this.labs.nodes().flatMap(({ name, power }) => (power === 'on' ? [name] : []));
     for (const node of nodes.filter((name) => on.includes(name))) {
       this.who = node;
-      this.background(['check-and-failover']);
+      this.background(['check-and-failover', ...flags]);
     }
   }
 
@@ -212,8 +215,12 @@ export class Stage implements Surroundings {
     this.#terminal.abort(new Error('stopped by SIGINT'));
   }
 
-  detach(argv: readonly string[], variables: Readonly<Record<string, string>>): void {
-    this.#background.push(this.#launch(argv, '&', variables));
+  detach(argv: readonly string[], variables: Readonly<Record<string, string>>, who = this.who): void {
+    this.#background.push(this.#launch(argv, '&', variables, who));
+  }
+
+  bootOf({ name }: Runner): number {
+    return this.machines.bootOf(name) ?? this.bootedAt;
   }
 
   isAlive(pid: number): boolean {
@@ -234,8 +241,9 @@ export class Stage implements Surroundings {
     argv: readonly string[],
     how: string,
     variables: Readonly<Record<string, string>> | null = null,
+    name = this.who,
   ): Promise<void> {
-    const name = this.who;
+    if (this.machines.bootOf(name) === null) throw new Error(`${name} is off, and runs no command`);
     const runner = this.machines.runner(name, { command: argv.join(' '), ...this.doom });
     this.doom = {};
     runner.onJournal = (present, replacement) => this.rules.journal(present, replacement);
@@ -249,7 +257,8 @@ export class Stage implements Surroundings {
     };
     say('$', `proxwarden ${argv.join(' ')}${how === '' ? '' : ` ${how}`}`);
     const state = runner.machine === null ? this.stateOf(name) : ON_CLUSTER;
-    const places = ['--inventory', join(this.folder, 'inventory'), '--state', state];
+    const own = join(this.folder, `inventory-${name}`);
+    const places = ['--inventory', existsSync(own) ? own : join(this.folder, 'inventory'), '--state', state];
     const { clock, labs } = this;
     const { signal } = (this.#terminal = new AbortController());
     // Every pending request and probe listens to the signal.

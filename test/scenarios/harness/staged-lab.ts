@@ -8,6 +8,7 @@ import {
   type LabResponse,
 } from '../../../lib/lab/types.ts';
 import type { Network } from './prober.ts';
+import { passes } from './routes.ts';
 import type { Rules } from './rules.ts';
 import { runners, type Runner } from './runner.ts';
 import { ADMIN_TOKEN } from './world.ts';
@@ -24,6 +25,7 @@ export interface Trap {
 
 /** The things that several labs share. */
 export interface Shared {
+  readonly all?: readonly Lab[];
   readonly traps: Trap[];
   /** Writing calls that were carried out, in order: `POST /nodes/pve2/lxc 1000101`. */
   readonly calls: string[];
@@ -114,8 +116,9 @@ export class StagedLab extends Lab {
   async serve(node: string, request: LabRequest, runner: Runner | undefined): Promise<LabResponse> {
     if (runner?.heldUp === true) await runner.free();
     if (isDead(runner)) return new Promise(() => undefined);
-    const onIt = runner?.machine?.node === node;
-    if (this.#network.runnerCut || (!onIt && this.#isCut(runner))) throw new LabUnreachable(node, 'timeout');
+    const onIt = runner?.node === node;
+    if (this.#network.runnerCut || (!onIt && this.#isCut(runner, node)))
+      throw new LabUnreachable(node, 'timeout');
     if (node === PLUGS) return this.#plug(request, runner);
     const name = nameOf(request);
     const askedAt = this.#clock.now();
@@ -134,7 +137,7 @@ export class StagedLab extends Lab {
     if (isDead(runner)) return new Promise(() => undefined);
     const late = this.#spring('after', name, node);
     if (runner?.heldUp === true) await runner.free();
-    if (late === 'lost') throw new LabUnreachable(node, 'timeout');
+    if (late === 'lost' || this.#isBlocked(runner, node)) throw new LabUnreachable(node, 'timeout');
     return this.#garbled(typeof late === 'object' ? late : response, 'api');
   }
 
@@ -146,7 +149,7 @@ export class StagedLab extends Lab {
   ): Promise<QuickResult> {
     if (runner?.heldUp === true) await runner.free();
     if (isDead(runner)) return new Promise(() => undefined);
-    if (this.#network.runnerCut || this.#isCut(runner)) throw new LabUnreachable(node, 'timeout');
+    if (this.#network.runnerCut || this.#isCut(runner, node)) throw new LabUnreachable(node, 'timeout');
     const lost: QuickResult = { kind: 'unknown', why: `the connection to ${node} was lost` };
     const subject =
       'from' in order ? order.from : 'sha1' in order ? order.path : 'vmid' in order ? String(order.vmid) : '';
@@ -193,11 +196,17 @@ export class StagedLab extends Lab {
     return changed;
   }
 
-  /** Whether the runner is on a node whose network is cut. */
-  #isCut(runner: Runner | undefined): boolean {
+  /** Whether the runner is on a node whose requests do not get to `to`. */
+  #isCut(runner: Runner | undefined, to: string): boolean {
     const node = runner?.machine?.node;
-    if (node === undefined) return false;
+    if (node === undefined) return this.#isBlocked(runner, to);
     return this.status().nodes.some((n) => n.name === node && n.network === 'cut');
+  }
+
+  /** The same for a stand-alone node. Its link to the plugs is checked before a request gets here. */
+  #isBlocked(runner: Runner | undefined, node: string): boolean {
+    const from = runner?.standalone ?? null;
+    return node !== PLUGS && !passes(from, { what: 'api', node }, this.#shared.all ?? [], this.#network);
   }
 
   #spring(when: Trap['when'], name: string, node: string): ReturnType<Trap['spring']> {

@@ -25,6 +25,7 @@ import {
   verify,
 } from './cluster-steps.ts';
 import { expectation } from './expect.ts';
+import { LINK_SENTENCES } from './link-steps.ts';
 import { migrate, migrationOf } from './migration.ts';
 import { ownerActs } from './owner.ts';
 import { crashOf, deathOfSave, hangOf, saveOf, startOf, stopOf, wordOf } from './people.ts';
@@ -43,7 +44,7 @@ interface Sentence {
 const sentences: readonly Sentence[] = [
   // Commands.
   { pattern: /^cron(?: (\d+))?(?: (--.*))?$/, act: cron },
-  { pattern: /^cron on ([\w ]+?)(?:, (\d+) times)?$/, act: cronOn },
+  { pattern: /^cron on ([\w ]+?)(?:, (\d+) times)?(?: (--.*))?$/, act: cronOn },
   { pattern: /^run (.+) &$/, act: (s, words) => s.background(split(s, words)) },
   { pattern: /^run (.+)$/, act: (s, words) => s.command(split(s, words)) },
   { pattern: /^join$/, act: (s) => s.join() },
@@ -174,12 +175,13 @@ const sentences: readonly Sentence[] = [
     act: (s, node, time) => s.machines.suspend(node ?? '', parseDuration(time ?? '')),
     shown: true,
   },
+  { pattern: /^runners on (\S+) die$/, act: (s, node = '') => s.machines.kill(node), shown: true },
   { pattern: /^corosync of (\S+) (cut|mended)$/, act: corosync, shown: true },
   { pattern: /^ups (\S+) on (battery|mains)$/, act: ups, shown: true },
   { pattern: /^canary (\S+) (down|up)$/, act: canary, shown: true },
   { pattern: /^at (\S+:\d+) (ok|refused|nothing|other|lab)$/, act: forced, shown: true },
   { pattern: /^clock ([+-])(\w+)$/, act: skew, shown: true },
-  { pattern: /^inventory (\S+\.yaml)$/, act: inventory, shown: true },
+  { pattern: /^inventory (\S+\.yaml)(?: on (\S+))?$/, act: inventory, shown: true },
   {
     pattern: /^hook (\S+) exits (\d+)$/,
     act: (s, hook, code) => void s.hookCodes.set(hook, Number(code)),
@@ -207,6 +209,7 @@ const sentences: readonly Sentence[] = [
   { pattern: /^two copies may run$/, act: (s) => void (s.rules.twoExpected = true), shown: true },
   { pattern: /^a pool may run full$/, act: (s) => void (s.rules.harmExpected = true), shown: true },
   ...PHONE_SENTENCES,
+  ...LINK_SENTENCES,
   { pattern: /^expect (.+)$/, act: (s, what) => expectation(s, what) },
 ];
 
@@ -236,9 +239,9 @@ async function rehearse(stage: Stage, node = ''): Promise<void> {
   stage.answers.splice(0);
 }
 
-async function cronOn(stage: Stage, nodes = '', times = ''): Promise<void> {
+async function cronOn(stage: Stage, nodes = '', times = '', flags = ''): Promise<void> {
   for (let n = 0; n < Number(times === '' ? '1' : times); n += 1) {
-    await stage.cronOn(nodes.split(' '));
+    await stage.cronOn(nodes.split(' '), flags === '' ? [] : flags.split(' '));
     stage.check();
   }
 }
@@ -278,8 +281,8 @@ function skew(stage: Stage, sign = '', by = ''): void {
   stage.skewMs += parseDuration(by) * (sign === '-' ? -1 : 1);
 }
 
-function inventory(stage: Stage, file: string): void {
-  stage.inventory(readInventory(stage.scenario, file));
+function inventory(stage: Stage, file: string, who = ''): void {
+  stage.inventory(readInventory(stage.scenario, file), who === '' ? undefined : who);
 }
 
 function doom(stage: Stage, count = '', what = ''): void {

@@ -194,7 +194,10 @@ export const WorldFile = Cluster.extend({
   runnerIn: z.string().optional(),
   /** Addresses outside of the cluster that respond: canaries. */
   outside: z.array(z.string()).default(['10.0.0.1:53', '10.0.0.9:8007']),
-  /** A runner with the name of a node runs on that node, and has its state in /etc/pve/proxwarden. */
+  /**
+   * A runner with the name of a node runs on that node. Its state is in /etc/pve/proxwarden in a cluster, and on the node's
+   * own disk if the node is stand-alone.
+   */
   onNodes: z.boolean().default(false),
   /** The file system of the runners' other state directories, with its options: `nfs4 rw,nocto`. */
   stateFs: z.string().default('ext4 rw'),

@@ -1,0 +1,19 @@
+- cron on pve1 pve2
+- join
+- pve1 loses api of pve2
+- cron on pve1 pve2
+- join
+- links well
+- expect no calls
+- kill pve1
+- cron on pve1 pve2, 3 times
+- join
+- as pve2
+- run fence confirm pve1
+- cron
+- expect running web on pve2
+- revive pve1
+- cron on pve1 pve2, 2 times
+- join
+- expect running web on pve2
+- expect running db on pve2
