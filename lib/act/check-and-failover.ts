@@ -39,6 +39,8 @@ import { rememberReplicas } from './run/remember-replicas.ts';
 import { saveConfigs } from './run/save-configs.ts';
 import { checkPairs } from './fence/check-pairs.ts';
 import { releaseBackups } from './backup/release.ts';
+import { isLeftToPeer, whyNoInstance } from '../decide/instances.ts';
+import { renewInstanceNotes } from './run/instance-notes.ts';
 
 /** The restrictions on the cleanup at the end of a run. */
 export interface CleanUpScope {
@@ -117,6 +119,7 @@ export async function runOnce(context: ActContext, options: RunOptions): Promise
   const { clusters } = last.observation;
   const visible = Object.values(clusters).flatMap((view) => (view.via === null ? [] : [view.cluster]));
   if (!options.dryRun) {
+    await renewInstanceNotes(context, last.observation);
     await saveConfigs(context, last.observation);
     await rememberReplicas(context, last.observation);
     await checkJobCoverage(context, new Set(visible));
@@ -126,9 +129,10 @@ export async function runOnce(context: ActContext, options: RunOptions): Promise
     const isHeld = (name: string): boolean => suspensionOf(context, observation, name) !== null;
     // Delete nothing while a fallback replaces an invalid inventory.
     const mayDelete = context.inventory.standIn === undefined;
+    const ofPeer = new Set(last.decisions.filter(isLeftToPeer).map(({ container }) => container));
     if (mayDelete && options.only === undefined) {
       const isBusyOrHeld = (name: string): boolean => later.busy.has(name) || isHeld(name);
-      await removeRedundantCopies(context, isBusyOrHeld);
+      await removeRedundantCopies(context, (name) => isBusyOrHeld(name) || ofPeer.has(name));
       if (isQuietRun({ ...last, outcomes })) await releaseBackups(context, isBusyOrHeld);
     }
     await options.cleanUp(context, { observation, isHeld, mayDelete });
@@ -139,6 +143,8 @@ export async function runOnce(context: ActContext, options: RunOptions): Promise
   const state = context.state.read();
   const known = { inventory: context.inventory, observation: last.observation, state };
   const found = [...problems.map(internalProblem), ...failures, ...visibilityProblems(known, last.decisions)];
+  const stranger = whyNoInstance(context.inventory);
+  if (stranger !== null) found.push(internalProblem(stranger));
   return { ...last, state, outcomes, problems: found };
 }
 

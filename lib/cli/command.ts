@@ -4,6 +4,7 @@ import type { ExitCode } from '../util/errors.ts';
 import type { Runtime } from '../model/runtime.ts';
 import { printDryRun } from './terminal/print.ts';
 import type { Prompter } from './terminal/prompt.ts';
+import { shellWord } from '../util/text.ts';
 
 /** Where results and progress go. It is injected, so that scenarios can run commands in one process. */
 export interface Io {
@@ -30,8 +31,15 @@ export interface Invocation {
   /** Aborted by SIGINT and SIGTERM. */
   readonly signal: AbortSignal;
   readonly cwd: string;
+  /** The arguments of the command line. */
+  readonly words?: readonly string[] | undefined;
   /** Answers questions in place of a terminal, until the signal aborts. Scenarios use it. */
   readonly asker?: ((signal: AbortSignal) => Prompter) | undefined;
+}
+
+/** The command line, for the advice to run it on another host. */
+export function commandLineOf({ words = [] }: Pick<Invocation, 'words'>): string {
+  return ['proxwarden', ...words.map(shellWord)].join(' ');
 }
 
 export interface Command<T> {

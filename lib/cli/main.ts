@@ -1,7 +1,14 @@
 /** Runs the command line: finds the command, loads only that one, and turns errors into one line and an exit code. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { EXIT, messageOf, ProxwardenError, PveError, type ExitCode } from '../util/errors.ts';
+import {
+  OtherInstanceError,
+  EXIT,
+  messageOf,
+  ProxwardenError,
+  PveError,
+  type ExitCode,
+} from '../util/errors.ts';
 import { redact } from '../util/redact.ts';
 import {
   annotationCommand,
@@ -9,7 +16,13 @@ import {
   escapeWorkflowCommands,
 } from '../tell/progress/github-actions.ts';
 import { oneLine, printable } from '../util/text.ts';
-import type { CommandHelp, Invocation, Io, RegisteredCommand } from './command.ts';
+import {
+  commandLineOf,
+  type CommandHelp,
+  type Invocation,
+  type Io,
+  type RegisteredCommand,
+} from './command.ts';
 import { formatHelp } from './arguments/help.ts';
 import { completions } from './arguments/completion.ts';
 import { shortHelp, fullHelp, type CommandGroup } from './arguments/overview.ts';
@@ -41,7 +54,7 @@ export async function main(
   outer: Invocation,
 ): Promise<ExitCode> {
   const io = sanitizedIo(outer.io, outer.runtime.env, argv);
-  const invocation = { ...outer, io };
+  const invocation = { ...outer, io, words: argv };
   const [verb, ...restArgs] = argv;
   const words = (verb === 'help' ? [...restArgs, '--help'] : argv).map(
     (word, index) => (index === 0 ? COMMAND_ALIASES.get(word) : undefined) ?? SHORT_FLAGS.get(word) ?? word,
@@ -233,7 +246,11 @@ function reportError(
     );
   }
   if (error instanceof ProxwardenError && !interrupted) {
-    printFailure(io, toCommandFailure(error));
+    const there =
+      error instanceof OtherInstanceError
+        ? { hint: `run \`${commandLineOf({ words: argv })}\` on ${error.node}` }
+        : {};
+    printFailure(io, { ...toCommandFailure(error), ...there });
     const title = `proxwarden ${command ?? ''}`.trim();
     const annotations =
       error instanceof InventoryError

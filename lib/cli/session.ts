@@ -6,7 +6,7 @@ import { findWorldWritable } from '../inventory/read/files.ts';
 import { openCachedInventory, type OpenedInventory } from '../inventory/cache.ts';
 import { closestMatch, InventoryError } from '../inventory/problems.ts';
 import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
-import { onHost } from '../model/inventory/mutual.ts';
+import { haveSameName, memberName, onHost, ownNode } from '../model/inventory/mutual.ts';
 import type { ActContext } from '../act/operation/context.ts';
 import { SlotSignal } from '../act/operation/slot-signal.ts';
 import { withOneWitnessQuery } from '../observe/nodes/witness.ts';
@@ -39,8 +39,9 @@ export async function openInventory(args: CommonArgs, invocation: Invocation): P
 }
 
 /** This is not part of loading, since the cached inventory and its digest are the same on every host. */
-function onThisHost(inventory: Inventory, { runtime }: Invocation): Inventory {
-  return onHost(inventory, (runtime.runner?.self ?? thisProcess()).host);
+export async function onThisHost(inventory: Inventory, { runtime }: Invocation): Promise<Inventory> {
+  const machine = haveSameName(inventory) ? await runtime.machine?.() : undefined;
+  return onHost(inventory, (runtime.runner?.self ?? thisProcess()).host, machine?.addresses);
 }
 
 /**
@@ -148,7 +149,7 @@ export async function openSession(
     options.despiteBroken === true
       ? await openEffectiveInventory(args, invocation)
       : { ...(await openInventoryFromArgs(args, invocation)), broken: null, opened: null };
-  const inventory = onThisHost(loaded.inventory, invocation);
+  const inventory = await onThisHost(loaded.inventory, invocation);
   // Runs report the whole problem at their end.
   if (options.steps !== true) warnIfBroken(broken, invocation);
   if (Object.keys(inventory.guests).length >= LARGE_FLEET) setFlagsFromString(LOW_MEMORY_V8_FLAG);
@@ -177,7 +178,9 @@ export async function openSession(
     steps: options.steps ?? false,
     brief: io.verbose !== true,
   });
+  const own = ownNode(inventory);
   const notifier = createNotifier({
+    host: own === null ? undefined : memberName(inventory, own.cluster),
     targets: args.dryRun === true ? [] : inventory.notify.to,
     outbox: openOutbox(state.dir, { clock: runtime.clock }),
     runtime,

@@ -37,6 +37,7 @@ import { afterOlderCopyStop, recoveryGate, withOlderCopyStop } from './outdated-
 import { ruleOf } from '../model/gate-rules.ts';
 import { storageInCluster } from '../model/inventory/backup-storages.ts';
 import { plannedSource } from '../model/copies/copy-source.ts';
+import { instanceGate, overdueGate } from './instances.ts';
 
 /** The guests that are not `mode: off`, by priority and name. */
 export function managedGuests(inventory: Inventory): ProtectedGuest[] {
@@ -121,7 +122,18 @@ export function decide(input: DecideInput, assessWith = assess): Decision[] {
 function decideGuest(guestCase: GuestCase): Decision {
   const busy = guestCase.busy.get(guestCase.guest.name);
   if (busy !== undefined) return noActionDecision(guestCase, 'none', `operation ${busy} is in progress`);
-  return decideOutdated(guestCase) ?? decideCurrent(guestCase);
+  return leaveToPeer(guestCase) ?? decideOutdated(guestCase) ?? decideCurrent(guestCase);
+}
+
+/** Null: no other instance of a mutual pair is responsible for the guest. */
+function leaveToPeer(guestCase: GuestCase): Decision | null {
+  const gate = instanceGate(guestCase);
+  if (gate === null) return null;
+  if (guestCase.request !== undefined) return blocked(guestCase, [gate], gate);
+  const overdue = guestCase.verdict.kind === 'unhealthy' ? overdueGate(guestCase) : null;
+  return overdue === null
+    ? { ...noActionDecision(guestCase, 'none', gate.evidence), gates: [gate] }
+    : blocked(guestCase, [overdue], overdue);
 }
 
 /** On an outdated view only a manual failover is allowed. Null: the usual rules apply. */

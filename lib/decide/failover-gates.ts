@@ -40,6 +40,7 @@ import { backupsForTargets, newerBackupDoubt } from './backups/storages.ts';
 import { backupStoragesText } from '../model/inventory/backup-storages.ts';
 import { homeOf } from './copies/home.ts';
 import { archiveOf } from '../model/cluster/volid.ts';
+import { inspectNodeAdvice } from './nodes/power-off-advice.ts';
 
 export function unobservedClusterGate({ name, cluster: home }: ProtectedGuest, other: Copy): Gate {
   return fail(
@@ -136,7 +137,7 @@ export function proofGate(
   const where = `${other.cluster}/${other.node}`;
   // An operator who requests the failover may have repaired the device.
   const backoff = input.request === undefined ? fenceBackoffReason(input.state, where, now) : null;
-  const fenced = whyNotFence(input, view, other.node) ?? backoff;
+  const fenced = whyNotFence(input, view, other.node, input.request?.mode === 'by-hand') ?? backoff;
   if (fenced === null) {
     how.fence.add(where);
     return pass('proof', `${text}; ${other.node} will be fenced first (proof: ${PROOF_NAMES[3]})`);
@@ -159,6 +160,10 @@ export function proofGate(
     `${fenced}${watchdogText(view, other.node)}`,
     stepsToRaiseProof(proof, guest.failover).join('; '),
   );
+  if (how.isSource && backoff === null && whyNotFence(input, view, other.node, true) === null) {
+    const step = `run \`${failoverNodeCommand(input.inventory, other)}\`, which powers ${other.node} off`;
+    return { ...gate, confirms: where, flip: inspectNodeAdvice(other.node, step) };
+  }
   const confirmed = withConfirmation(input, other);
   if (confirmed === null || !isProofSufficient(prove(confirmed), guest.failover)) return gate;
   return awaitingConfirmation(gate, input, other);

@@ -27,6 +27,8 @@ import { lockGate } from './lock.ts';
 import { isHaStartRequested } from './copies/ha-guard.ts';
 import { outdatedCopy } from '../model/cluster/outdated-view.ts';
 import { outdatedGate } from './copies/outdated-view.ts';
+import { peerOf } from '../model/inventory/mutual.ts';
+import { isUnreachableStandalone } from './nodes/unreachable-cluster.ts';
 
 /** Gates for automatic actions: the inventory's mode, error state, cooldown and limits. */
 export function automaticGates(input: GuestCase): Gate[] {
@@ -225,17 +227,26 @@ function haGate(input: GuestCase): Gate | null {
 /**
  * Copies left on a node that failed in the middle of a failover. They are half-restored or unreachable, so they have
  * never been used. The next failover skips them once they are proven not to run. The same applies to kept copies that
- * are unreachable or belong to another ProxWarden host.
+ * are unreachable or belong to another ProxWarden host, and to the unfinished copies of a mutual pair's instance
+ * whose node has failed.
  */
 export function abandonedCopies({
   copies,
   observation,
   record,
-}: Pick<GuestCase, 'copies' | 'observation' | 'record'>): Copy[] {
+  inventory,
+}: Pick<GuestCase, 'copies' | 'observation' | 'record' | 'inventory'>): Copy[] {
   const pending = copies.pending.filter((copy) => {
     const view = observation.clusters[copy.cluster];
     const detail = detailOf(view, copy);
     const isPartial = detail !== undefined && isHalfRestored(detail);
+    const peer = peerOf(inventory, copy.cluster);
+    if (
+      peer !== null &&
+      isUnreachableStandalone(observation.clusters[peer.cluster]) &&
+      copies.current?.cluster === peer.cluster
+    )
+      return true;
     return isAttempt(copy, record) && (!apiResponds(view, copy.node) || isPartial);
   });
   const usable = reusableCopies({ copies, observation, record });

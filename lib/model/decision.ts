@@ -86,6 +86,8 @@ export interface Gate extends z.infer<typeof StoredGate> {
     readonly acceptable?: NonNullable<FailoverRequest['backup']>;
     /** The evidence for alerts, if it differs: proof levels are only for `decide --explain`. */
     readonly plainEvidence?: string;
+    /** For a failed `instance`: the node on which the same command would be accepted. */
+    readonly runOn?: string;
   };
 }
 

@@ -52,6 +52,7 @@ const RULES = {
   turn: { skipsDailyWarning: true },
 
   // Safety: these apply to every action.
+  instance: {},
   quorum: {},
   lineage: {},
   pending: {},

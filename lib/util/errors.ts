@@ -78,6 +78,15 @@ export class BlockedError extends ProxwardenError {
  */
 export class DeferredError extends BlockedError {}
 
+/** In a mutual pair, the command is for the instance on that node. */
+export class OtherInstanceError extends BlockedError {
+  readonly node: string;
+  constructor(message: string, node: string) {
+    super(message, { hint: `repeat the command on ${node}` });
+    this.node = node;
+  }
+}
+
 /** ProxWarden could not observe enough of the clusters to reach a conclusion. Exit 5. */
 export class InconclusiveError extends ProxwardenError {
   constructor(message: string, extra: ErrorDetails = {}) {

@@ -11,7 +11,7 @@ import { FailedError } from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { readBackupStorage } from '../../observe/backups/backups.ts';
 import type { ActContext } from '../operation/context.ts';
-import { findCurrentCopy } from '../operation/current-copy.ts';
+import { refuseOtherInstance, findCurrentCopy } from '../operation/current-copy.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { byPreference } from '../../decide/backups/choose.ts';
 import { nextToInspect, RECENT_BACKUPS } from '../../decide/backups/to-inspect.ts';
@@ -56,6 +56,7 @@ export async function listGuestBackups(
 ): Promise<GuestBackups> {
   const { name, vmid } = guest;
   const observation = await observeGuestFresh(context, guest, { backups: false });
+  if (!despiteOutage) refuseOtherInstance(context, guest, observation);
   const state = context.state.read();
   const record = state.containers[name];
   const known = record?.current ?? null;

@@ -16,7 +16,12 @@ import {
 import { quorateApi, runStep, type Step } from '../operation/steps.ts';
 import { createBackup, resolveBackupMode } from './vzdump.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
-import { refuseMismatch, refuseOutdated } from '../operation/current-copy.ts';
+import {
+  isUnmanaged,
+  refuseOtherInstance,
+  refuseMismatch,
+  refuseOutdated,
+} from '../operation/current-copy.ts';
 import { findDestinations } from './destination.ts';
 import { backupStoragesText } from '../../model/inventory/backup-storages.ts';
 
@@ -33,6 +38,9 @@ async function locateCurrentCopy(context: ActContext, guest: ProtectedGuest): Pr
       `${guest.name}: no node with quorum responds in cluster ${cluster}: ${view?.problems.join('; ') ?? ''}`,
     );
   if (at === null) throw new FailedError(`${guest.name}: vmid ${guest.vmid} is not in cluster ${cluster}`);
+  // This instance may still owe the first backup of a copy that it has moved to the other node.
+  const isOwed = record?.owedBackup?.cluster === at.cluster && record.owedBackup.vmid === at.vmid;
+  if (!isOwed && !isUnmanaged(observation, at)) refuseOtherInstance(context, guest, observation);
   refuseMismatch({ guest, observation, record }, at);
   if (!apiResponds(view, at.node))
     throw new FailedError(`cannot back up ${guest.name} because its node ${at.node} does not respond`);

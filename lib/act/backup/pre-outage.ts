@@ -14,6 +14,7 @@ import { archiveOf, storageOf, vmidOfVolid } from '../../model/cluster/volid.ts'
 import { nodesWithStorage } from '../../observe/backups/backups.ts';
 import type { ActContext } from '../operation/context.ts';
 import { NoQuorumError, quorateApi } from '../operation/steps.ts';
+import { mayAct } from '../../decide/instances.ts';
 
 /**
  * Protects and releases backups, and returns the new state. If a storage does not respond, all of its backups are left
@@ -44,7 +45,8 @@ export async function protectPreOutageBackups(
       if (kept.released === true) await ifStorageReachable(kept, () => release(guestContext, kept));
       else await recordHealthySince(guestContext, kept, record.verdict);
     }
-    if (!record.down || record.downSince === null) continue;
+    if (!record.down || record.downSince === null || !mayAct({ inventory, guest, copies, observation }))
+      continue;
     const macs = knownMacs(guest, current, observation, record);
     const last = lastBackupBefore(record.downSince, observation.backups, { guest, current, macs });
     if (last === null || last.protected) continue;

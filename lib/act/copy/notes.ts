@@ -5,6 +5,8 @@ import type { FailoverAction } from '../../model/decision.ts';
 import { composeDescription, RETIRED_TAG, PROXWARDEN_TAG, type Lineage } from '../../model/copies/lineage.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import type { AttemptCopy } from './restore/restore-once.ts';
+import { withInstanceNote } from '../../model/copies/instance-note.ts';
+import { ownNote } from '../operation/claim.ts';
 
 /** The tags that a copy inherits from its original, plus ProxWarden's tag. */
 export function copyTags(previous: readonly string[]): string[] {
@@ -53,6 +55,9 @@ export function copyNotes(
   return composeDescription({
     sentence: `copy of ${op.container} (was ${copyKey(action.from, copy.cluster)}), restored by ${op.id} from ${source}.${mark.kept === true ? ` It is deleted when ${op.container} answers again.` : ''}`,
     line: lineageOf(context, copy, action, mark),
-    previous,
+    previous: withInstanceNote(
+      previous,
+      ownNote(context, copy.cluster, mark.kept === true ? undefined : op.id),
+    ),
   });
 }

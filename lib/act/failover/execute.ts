@@ -36,6 +36,7 @@ import { QueuedError, acquiresSlotLater, whyQueued } from '../operation/restore-
 import { withNextStep } from '../operation/repeat-reads.ts';
 import { isRollbackOfFailure, phaseOf } from '../../model/phase.ts';
 import { endOnOutdatedView } from './outdated-resume.ts';
+import { releaseClaim, whyOvertaken } from '../operation/claim.ts';
 
 /** An older operation ends as `error` when resumed, because too much may have changed, unless it has succeeded. */
 const RESUME_LIMIT_MS = 2 * 3_600_000;
@@ -82,7 +83,7 @@ export async function beginOperation(
     of: op.kind,
     container: op.container,
     what: startedText(op),
-    steps: stepsOf(op),
+    steps: stepsOf(context, op),
     since: op.data.detectedAt,
     byHand: action !== null && action.mode !== 'automatic',
     [INTERNAL]: { failback: op.data.failback === true },
@@ -114,13 +115,13 @@ export async function takeOverOperation(context: ActContext, op: Operation): Pro
     operation: op.id,
     container: op.container,
     after: lastCompletedStep(op),
-    steps: stepsOf(op),
+    steps: stepsOf(context, op),
   });
 }
 
 /** The step names for a progress display; empty for an operation that is abandoned instead of resumed. */
-function stepsOf(op: Operation): string[] {
-  if (op.kind === 'failover') return failoverStepNames(actionOf(op));
+function stepsOf(context: ActContext, op: Operation): string[] {
+  if (op.kind === 'failover') return failoverStepNames(context, actionOf(op));
   return op.kind === 'start' || op.kind === 'restart' ? inPlaceSteps(op.kind) : [];
 }
 
@@ -159,6 +160,7 @@ export async function executeOperation(context: ActContext, op: Operation): Prom
     outcome = { status: error instanceof NoQuorumError ? 'failed' : 'error', text: messageOf(error) };
   }
   await finishOperation(operation, outcome);
+  await releaseClaim(operation);
   return outcome;
 }
 
@@ -187,6 +189,8 @@ async function run(context: OperationContext): Promise<OperationOutcome> {
     case 'restart':
       break;
   }
+  const overtaken = await whyOvertaken(context);
+  if (overtaken !== null) return { status: 'cancelled', text: overtaken };
   const outdated = op.kind === 'failover' ? await endOnOutdatedView(context, actionOf(op)) : null;
   if (outdated !== null) return outdated;
   // A copy that passed its checks is a success, however late the remaining steps run (rule 8). None of them starts a

@@ -45,14 +45,18 @@ import { currentSource, plannedSource } from '../../model/copies/copy-source.ts'
 import type { AttemptCopy } from '../copy/restore/restore-once.ts';
 import { driverOf } from '../copy/source-drivers.ts';
 import { readStatus } from '../copy/start/verify.ts';
+import { claimSteps } from '../operation/claim.ts';
+import type { ActContext } from '../operation/context.ts';
 
 /** The steps before the copy is created, in order. `onProven` receives whether the source's node is fenced. */
 function preparationSteps(
+  context: Pick<ActContext, 'inventory'>,
   action: FailoverAction,
   onProven: (isOff: boolean) => void = () => undefined,
 ): Step[] {
   const first: Step[] = [
     { name: 'preflight', run: (c) => preflight(c, action) },
+    ...claimSteps(context, action),
     { name: 'hooks before', run: (c) => runHooks(c, 'before', c.guest.hooks.before) },
   ];
   const steps: Step[] = [];
@@ -65,7 +69,10 @@ function preparationSteps(
   const { lowerVotes: alone } = action;
   if (alone === undefined) steps.push(...guard);
   for (const place of action.fence)
-    steps.push({ name: `fence ${place}`, run: (c) => fenceNode(c, c.guest, parseNodeKey(place)) });
+    steps.push({
+      name: `fence ${place}`,
+      run: (c) => fenceNode(c, c.guest, { ...parseNodeKey(place), isRequested: action.mode === 'by-hand' }),
+    });
   // Lower the votes first: without quorum nothing can be written, not even autostart blocks.
   if (alone !== undefined)
     steps.push({ name: 'lower expected votes', run: (c) => lowerVotes(c, action.from, alone) }, ...guard);
@@ -100,10 +107,10 @@ function preparationSteps(
 }
 
 /** All step names, for a progress display. */
-export function failoverStepNames(action: FailoverAction): string[] {
+export function failoverStepNames(context: Pick<ActContext, 'inventory'>, action: FailoverAction): string[] {
   const copy = copyOfAttempt(action, 0, action.vmid, action.epoch);
   const steps = attemptSteps(copy, action, { attempt: 0, source: plannedSource(action) });
-  const names = [...preparationSteps(action), ...steps, ...finalSteps(copy)].map((s) => s.name);
+  const names = [...preparationSteps(context, action), ...steps, ...finalSteps(copy)].map((s) => s.name);
   return [...archiveStepNames(action), ...names];
 }
 
@@ -123,7 +130,7 @@ export async function runFailover(
   try {
     await archiveOriginal(context, action);
     await waitForBackupSlot(context, action, () => preflight(context, action));
-    for (const step of preparationSteps(action, (proven) => (isOff ||= proven))) {
+    for (const step of preparationSteps(context, action, (proven) => (isOff ||= proven))) {
       // Checked after journaling: a new pause or maintenance cancels the operation only while a rollback is still
       // harmless.
       if (!isPastSafeRollback(op)) assertNotSuspended(context);

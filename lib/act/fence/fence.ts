@@ -18,12 +18,21 @@ import { isPaired, peerKey } from '../../decide/nodes/pair.ts';
 
 const SLOW_MS = 1_000;
 
+interface FenceTarget extends Target {
+  /** An operator has asked for an action that includes this fence. */
+  readonly isRequested?: boolean;
+}
+
 /**
  * Powers `node` off with the first driver that then reports "off" and that no other driver contradicts. Idempotent: a
  * node that already reports off is left alone, and only one of several failovers from the node sends the command.
  * Throws BlockedError if rule 5 forbids the fence, or if no driver powers the node off.
  */
-export async function fenceNode(context: ActContext, guest: ProtectedGuest, at: Target): Promise<string> {
+export async function fenceNode(
+  context: ActContext,
+  guest: ProtectedGuest,
+  at: FenceTarget,
+): Promise<string> {
   const { inventory, runtime } = context;
   const { cluster, node } = at;
   const drivers = fenceDrivers(fencesOf(inventory, at), runtime);
@@ -56,7 +65,7 @@ export async function fenceNode(context: ActContext, guest: ProtectedGuest, at: 
 async function powerOff(
   context: ActContext,
   guest: ProtectedGuest,
-  at: Target,
+  at: FenceTarget,
   drivers: readonly FenceDriver[],
 ): Promise<string> {
   const { runtime, state, signal } = context;
@@ -124,7 +133,7 @@ async function recordPoweredOff({ state, runtime }: ActContext, place: string): 
 async function assertMayFence(
   context: ActContext,
   guest: ProtectedGuest,
-  { cluster, node }: Target,
+  { cluster, node, isRequested }: FenceTarget,
 ): Promise<string[]> {
   const { inventory, runtime, signal, timeouts, state } = context;
   const startedAt = runtime.clock.now();
@@ -142,7 +151,7 @@ async function assertMayFence(
     view === undefined
       ? `cluster ${cluster} is unreachable`
       : (fenceDoubt(state.read(), view, node)?.why ??
-        whyNotFence({ inventory, observation, state: state.read() }, view, node) ??
+        whyNotFence({ inventory, observation, state: state.read() }, view, node, isRequested) ??
         nodeInMaintenance({ state: state.read(), observation, now }, { cluster, node })?.why);
   if (forbidden !== undefined || view === undefined)
     throw new BlockedError(`refusing to fence ${node}: ${forbidden ?? ''}`);

@@ -2,7 +2,7 @@
  * Lets an operator power a node off or on. No automatic action uses this, and no other code powers a node on (rule 5).
  */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import { FailedError, InputError, StateError } from '../../util/errors.ts';
+import { OtherInstanceError, FailedError, InputError, StateError } from '../../util/errors.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import { recordFenceVerified } from '../../decide/nodes/verified-fences.ts';
 import type { FenceConfig } from '../../model/inventory/fence.ts';
@@ -25,6 +25,7 @@ import { switchPower } from './switch-power.ts';
 import { isPaired, peerKey, type PairedCluster, witnessUrl } from '../../decide/nodes/pair.ts';
 import { askWitness } from '../../observe/nodes/pair.ts';
 import type { WitnessReport } from '../../model/cluster/pair.ts';
+import { memberName, ownNode, peerOf } from '../../model/inventory/mutual.ts';
 
 /** An orderly shutdown waits up to three minutes for the guests (docs/dev/proxmox.md, “Power”). */
 const SHUT_DOWN_WITHIN_MS = 240_000;
@@ -57,6 +58,12 @@ interface Candidate extends PowerSwitch {
 export async function powerOffManually(context: ActContext, request: PowerRequest): Promise<string> {
   const { place } = request;
   const { cluster, node } = place;
+  const peer = peerOf(context.inventory, cluster);
+  if (peer !== null && ownNode(context.inventory)?.cluster === cluster)
+    throw new OtherInstanceError(
+      `ProxWarden runs on ${node}, so it could neither verify the result nor power the node on again`,
+      memberName(context.inventory, peer.cluster),
+    );
   const view = await viewOf(context, cluster);
   const consequences = consequencesOf(view, node);
   if (request.dryRun) return preview(request, 'off', consequences, selectDrivers(context, request, view));

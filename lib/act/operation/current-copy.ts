@@ -5,13 +5,21 @@ import { mismatchProblem } from '../../decide/copies/unsettled.ts';
 import { chooseBackup, summarizeRejections } from '../../decide/backups/choose.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
-import { BlockedError, FailedError, InconclusiveError, withSubject } from '../../util/errors.ts';
+import {
+  BlockedError,
+  FailedError,
+  InconclusiveError,
+  OtherInstanceError,
+  withSubject,
+} from '../../util/errors.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import type { ActContext } from './context.ts';
 import { outdatedGate } from '../../decide/copies/outdated-view.ts';
 import { backupStoragesText } from '../../model/inventory/backup-storages.ts';
+import { instanceGate, instanceNoteOf } from '../../decide/instances.ts';
+import { INTERNAL } from '../../model/internal.ts';
 
 /** Throws InconclusiveError if the guest's cluster is unreachable, and FailedError if the guest is not in it. */
 export function findCurrentCopy(
@@ -41,6 +49,27 @@ export function refuseMismatch(subject: Subject, current: Copy): void {
   const problem = mismatchProblem(subject, current);
   if (problem !== null)
     throw new BlockedError(...withSubject(subject.guest.name, problem.text, { hint: problem.next }));
+}
+
+/** Throws BlockedError if another instance of a mutual pair is responsible for the guest. */
+export function refuseOtherInstance(
+  { inventory, state }: Pick<ActContext, 'inventory' | 'state'>,
+  guest: ProtectedGuest,
+  observation: Observation,
+): void {
+  if (inventory.mutual === undefined) return;
+  const copies = copiesOf(guest, observation, state.read().containers[guest.name]);
+  const gate = instanceGate({ inventory, guest, copies, observation });
+  if (gate === null) return;
+  const node = gate[INTERNAL]?.runOn;
+  throw node === undefined
+    ? new BlockedError(gate.evidence, { hint: gate.flip ?? undefined })
+    : new OtherInstanceError(gate.evidence, node);
+}
+
+/** Whether no instance has managed this copy yet. `init` backs up and tests guests before it is installed on their node. */
+export function isUnmanaged(observation: Observation, current: Copy): boolean {
+  return current.epoch === 0 && instanceNoteOf(observation, current) === null;
 }
 
 export type GuestContext = ActContext & { readonly guest: ProtectedGuest };

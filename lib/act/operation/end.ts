@@ -111,8 +111,9 @@ function healthyVerdict({ data }: Operation, now: number): Pick<GuestState, 'ver
   return { verdict: { kind: 'healthy', reason: 'passes its checks' }, lastHealthyAt: data.verifiedAt ?? now };
 }
 
-function recordForNewCopy({ identity }: GuestState, copy: Copy | null): Partial<GuestState> {
-  if (copy === null) return {};
+function recordForNewCopy({ identity, current }: GuestState, copy: Copy | null): Partial<GuestState> {
+  // While the operation was interrupted, another host may have replaced its copy.
+  if (copy === null || (current?.epoch ?? 0) > copy.epoch) return {};
   return {
     current: copy,
     failures: 0,

@@ -28,7 +28,7 @@ import {
   withSubject,
 } from '../../util/errors.ts';
 import type { ActContext } from '../operation/context.ts';
-import { refuseOutdated } from '../operation/current-copy.ts';
+import { refuseOtherInstance, refuseOutdated } from '../operation/current-copy.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { createOperation } from '../operation/create.ts';
@@ -60,6 +60,7 @@ export async function adoptGuest(
   const input = await readAdoption(context, guest, at);
   const { observation, copies, place } = input;
   refuseOutdated(guest, observation, copies.current);
+  refuseOtherInstance(context, guest, observation);
   const obstacle = adoptionObstacle(input);
   if (obstacle !== null)
     throw new BlockedError(...withSubject(guest.name, obstacle.why, { hint: obstacle.hint }));

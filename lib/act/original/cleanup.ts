@@ -24,6 +24,7 @@ import { setConfig } from '../operation/read-back.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { notedAs, type StepNote } from '../../model/step-note.ts';
 import { releaseKeptArchive, type KeptArchive } from '../backup/kept-archives.ts';
+import { refuseOtherInstance } from '../operation/current-copy.ts';
 
 interface CleanupStrategy {
   readonly reason: string;
@@ -36,6 +37,7 @@ interface CleanupStrategy {
 /** Makes a fresh observation for a cleanup plan. Throws InputError for a guest with `mode: off`. */
 export async function observeForCleanup(context: ActContext, guest: ProtectedGuest): Promise<CleanupInput> {
   const observation = await observeGuestFresh(context, guest);
+  refuseOtherInstance(context, guest, observation);
   const state = context.state.read();
   const now = context.runtime.clock.now();
   const inventory = {

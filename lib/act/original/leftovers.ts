@@ -44,9 +44,13 @@ export function unstartedCopyFinding(
   });
   const op = context.operations.list().operations.find((o) => o.id === pending.operation);
   const attempt = attemptOf(pending, context.state.read().containers[guest.name]);
-  const unknown = toFinding(
-    `is an unfinished copy from operation ${pending.operation ?? '?'}, which is unknown to this ProxWarden host`,
-  );
+  const unknown: ReconcileFinding = {
+    ...toFinding(
+      `is an unfinished copy from operation ${pending.operation ?? '?'}, which is unknown to this ProxWarden host`,
+    ),
+    // The other instance of a mutual pair removes it, or the next failover supersedes it.
+    ...(context.inventory.mutual === undefined ? {} : { later: true }),
+  };
   if (op === undefined ? attempt === undefined : op.status === 'running') return unknown;
   const view = observation.clusters[pending.cluster];
   const detail = detailOfCopy(observation, pending);

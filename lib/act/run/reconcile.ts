@@ -41,6 +41,8 @@ import { orphanFinding } from '../original/orphans.ts';
 import { olderCopyFinding, returnedCopyFinding } from '../original/returned.ts';
 import type { ReconcileFinding } from '../original/finding.ts';
 import { outdatedGate } from '../../decide/copies/outdated-view.ts';
+import { otherInstance } from '../../decide/instances.ts';
+import { peerGuestFindings } from '../original/peer-guests.ts';
 
 /** Lists everything that has to be reconciled. It reads nothing new; `--dry-run` prints the list. */
 export function reconcileFindings(
@@ -53,6 +55,10 @@ export function reconcileFindings(
   const state = context.state.read();
   for (const assessment of assessWith(context.inventory, observation, state)) {
     const { guest, copies } = assessment;
+    if (otherInstance({ ...assessment, inventory: context.inventory, observation }) !== null) {
+      if (!busy.has(guest.name)) found.push(...peerGuestFindings(context, assessment, observation));
+      continue;
+    }
     if (guest.mode !== 'protect') {
       // In this mode ProxWarden never acts, but every run reports two concurrent copies.
       found.push(...observeModeFindings(guest, copies, observation));
@@ -164,7 +170,7 @@ function trackedGuestFindings(
   const claimed = new Set(Object.values(inventory.guests).map((c) => `${c.cluster}/${c.vmid}`));
   return trackedGuests(inventory, observation, known).flatMap((trackedGuest) => {
     const { guest, copies, why } = trackedGuest;
-    if (busy.has(guest.name)) return [];
+    if (busy.has(guest.name) || otherInstance({ inventory, guest, copies, observation }) !== null) return [];
     const { current, superseded } = copies;
     const acts = superseded.flatMap((old): ReconcileFinding[] => {
       const finding = returnedCopyFinding(guest, copies, old, observation);

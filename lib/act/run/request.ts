@@ -18,6 +18,8 @@ import { applyObservation } from './update-state.ts';
 import { observe } from '../../observe/observe.ts';
 import { observeGuestsFresh, observeGuestFresh } from '../operation/observe-fresh.ts';
 import { stopAt } from '../../decide/gate.ts';
+import { otherInstance } from '../../decide/instances.ts';
+import { refuseOtherInstance } from '../operation/current-copy.ts';
 
 /** The decision on a request. Throws InputError for a guest with `mode: off`. */
 export async function decideRequest(
@@ -164,6 +166,7 @@ async function decideOn(
   consentOf?: ConsentOf,
 ): Promise<Decision> {
   const { inventory, runtime } = context;
+  refuseOtherInstance(context, guest, seen.observation);
   // The reads about the vmid must not age the observation. The preflight reads the proof again.
   const now = runtime.clock.now();
   const { pendingCopies } = busyGuests(context);
@@ -204,6 +207,16 @@ async function decideAll(
 ): Promise<Decision[]> {
   const { inventory, runtime } = context;
   const now = runtime.clock.now();
+  const guests = failbackRequests.map(([guest]) => guest);
+  const isOwn = (guest: ProtectedGuest): boolean =>
+    otherInstance({
+      inventory,
+      guest,
+      observation,
+      copies: copiesOf(guest, observation, state.containers[guest.name]),
+    }) === null;
+  // If some guests are this instance's, the decisions on the others name their node.
+  if (guests[0] !== undefined && !guests.some(isOwn)) refuseOtherInstance(context, guests[0], observation);
   const prepared = new Map<string, Awaited<ReturnType<typeof withOwnVmid>>>();
   for (const [guest, request] of failbackRequests)
     prepared.set(guest.name, await withOwnVmid(context, guest, request, observation, consentOf));

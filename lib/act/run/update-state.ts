@@ -36,6 +36,7 @@ import {
 } from './cache-observation.ts';
 import { reportGuestChanges, remindStillStopped } from './report-guest.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
+import { otherInstance } from '../../decide/instances.ts';
 
 /** An alert is sent when the health of all guests has been inconclusive for this long. */
 const INCONCLUSIVE_ALERT_MS = 600_000;
@@ -66,6 +67,13 @@ export async function applyObservation(
         observation,
         state,
       );
+      // The cooldown also follows a move by the other instance.
+      if (
+        inventory.mutual !== undefined &&
+        record.current !== null &&
+        record.current.epoch > (s.containers[guest.name]?.current?.epoch ?? Infinity)
+      )
+        record.lastFailoverAt = record.current.since;
       record.passed = passedChecks(guest, record, observation.probes[guest.name] ?? []);
       if (!count) {
         s.containers[guest.name] = record;
@@ -86,7 +94,9 @@ export async function applyObservation(
       });
       const counted = updateCounts(record, assessment.verdict, guest, now, countContext);
       // A planned move is not an outage. Its failures still count, because they explain those of dependent guests.
-      const isMoving = moving?.has(guest.name) === true;
+      // The outages of the other instance's guests are for that instance to report.
+      const isMoving =
+        moving?.has(guest.name) === true || otherInstance({ ...assessment, inventory, observation }) !== null;
       if (isMoving && !record.down) Object.assign(counted, { down: false, downSince: null });
       counted.activity = updateActivity(counted, current, observation, now);
       const outages = updateOutages(s.containers[guest.name] ?? record, counted, {

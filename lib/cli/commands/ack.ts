@@ -16,6 +16,7 @@ import { openState } from '../../state/store.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { formatAgo } from '../../util/units.ts';
 import { confirm } from './fence.ts';
+import { warnThatStateIsLocal } from '../instances.ts';
 
 interface AckArgs extends CommonArgs {
   readonly name: string | undefined;
@@ -77,6 +78,8 @@ export async function runAck(args: AckArgs, invocation: Invocation): Promise<Exi
     invocation.io,
     args.json ? toJson({ container: guest.name, acknowledged: before?.error ?? null, forgotten }, 0) : text,
   );
+  // Only one instance has the error, but both know the copy.
+  if (before?.error == null || args.forgetCopy) await warnThatStateIsLocal(args, invocation);
   return EXIT.ok;
 }
 

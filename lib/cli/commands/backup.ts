@@ -24,6 +24,7 @@ import { toJson } from '../../tell/formats/json.ts';
 import { formatSize } from '../../util/units.ts';
 import type { CommonArgs } from '../directories.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
+import { guestsOfThisInstance } from '../instances.ts';
 
 const ACTIONS = ['create', 'list', 'prune', 'protect', 'unprotect'];
 
@@ -48,8 +49,9 @@ export async function runBackup(args: BackupArgs, invocation: Invocation): Promi
     if (args.all && action !== 'prune' && action !== 'list')
       throw new InputError('--all applies only to `backup list` and `backup prune`');
     if (action === 'list') return await list(session, guests, args.all);
-    if (action === 'prune') return await prune(session, names.length > 0, guests, args);
-    if (action === 'create') return await create(session, guests, args.dryRun);
+    const own = (): ProtectedGuest[] => (names.length === 0 ? guestsOfThisInstance(session, guests) : guests);
+    if (action === 'prune') return await prune(session, names.length > 0, own(), args);
+    if (action === 'create') return await create(session, own(), args.dryRun);
     const [guest] = guests;
     if (guest === undefined || guests.length !== 1 || args.volid === undefined)
       throw new InputError(

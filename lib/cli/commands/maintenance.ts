@@ -22,6 +22,7 @@ import {
 } from '../../tell/views/brakes.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { formatAgo } from '../../util/units.ts';
+import { warnThatStateIsLocal } from '../instances.ts';
 
 const ACTIONS = ['begin', 'list', 'end'];
 
@@ -44,7 +45,9 @@ export async function runMaintenance(args: MaintenanceArgs, invocation: Invocati
     return list(work);
   }
   const keys = keysOf(work, names, args.node);
-  return args.action === 'end' ? end(work, keys) : begin(work, keys, args);
+  const code = await (args.action === 'end' ? end(work, keys) : begin(work, keys, args));
+  await warnThatStateIsLocal(args, invocation);
+  return code;
 }
 
 async function open(args: CommonArgs, invocation: Invocation) {

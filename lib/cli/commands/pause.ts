@@ -14,6 +14,7 @@ import { openState } from '../../state/store.ts';
 import { runningOperationLine, describeRunningOperations } from '../../tell/views/brakes.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { beginWait } from '../../util/waits.ts';
+import { warnThatStateIsLocal } from '../instances.ts';
 
 const POLL_MS = 1000;
 
@@ -50,6 +51,7 @@ export async function runPause(args: PauseArgs, invocation: Invocation): Promise
     printWarnings(io, [
       `no run has used the state directory ${dir} yet; check that your timer or cron job uses the same one (--state)`,
     ]);
+  await warnThatStateIsLocal(args, invocation);
   if (JSON.stringify(before) !== JSON.stringify(paused))
     await announce([{ container: null, text }], store.local, args, invocation);
   const over = beginWait('running operations to finish');

@@ -10,6 +10,7 @@ import type { Suspension } from '../../model/state/state.ts';
 import { openState } from '../../state/store.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { formatAgo } from '../../util/units.ts';
+import { warnThatStateIsLocal } from '../instances.ts';
 
 export async function runUnpause(args: CommonArgs, invocation: Invocation): Promise<ExitCode> {
   const { runtime, io } = invocation;
@@ -24,6 +25,7 @@ export async function runUnpause(args: CommonArgs, invocation: Invocation): Prom
   const text = ended === null ? 'ProxWarden is not paused' : endText(ended, operatorName(runtime.env), now);
   if (args.json) io.out(toJson({ ended }));
   else printOut(io, text);
+  await warnThatStateIsLocal(args, invocation);
   if (ended !== null) await announce([{ container: null, text }], store.local, args, invocation);
   return EXIT.ok;
 }

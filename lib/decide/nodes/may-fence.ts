@@ -10,8 +10,12 @@ import type { ClusterView, Observation } from '../../model/cluster/observation.t
 import { switchesPower } from '../../model/inventory/fence.ts';
 import { fencesOf } from '../../model/cluster/node-key.ts';
 import { isPaired, whyPairCannotFence } from './pair.ts';
+import { ownNode, peerOf } from '../../model/inventory/mutual.ts';
 
-/** Why a node may not be powered off automatically, or null when it may. */
+/**
+ * Why a node may not be powered off for a failover, or null when it may. `isRequested`: an operator has asked for that
+ * failover. In a mutual pair this replaces the second observer, since each node may find the other unreachable.
+ */
 export function whyNotFence(
   {
     inventory,
@@ -24,6 +28,7 @@ export function whyNotFence(
   },
   view: ClusterView,
   name: string,
+  isRequested = false,
 ): string | null {
   const drivers = fencesOf(inventory, { cluster: view.cluster, node: name }).filter(switchesPower);
   if (drivers.length === 0) return `${name} has no fence device`;
@@ -32,7 +37,10 @@ export function whyNotFence(
   const alone = view.leftAlone?.other === name;
   const cluster = inventory.clusters[view.cluster];
   const paired = view.standalone && isPaired(cluster) ? cluster : null;
-  const hasObserver = paired !== null || (!view.standalone && (view.quorate || alone));
+  const isMutual = view.standalone && peerOf(inventory, view.cluster) !== null;
+  if (isMutual && !isRequested) return `${name} is powered off only after your confirmation`;
+  if (isMutual && ownNode(inventory)?.cluster === view.cluster) return `ProxWarden runs on ${name}`;
+  const hasObserver = isMutual || paired !== null || (!view.standalone && (view.quorate || alone));
   if (!hasObserver || node?.online !== false)
     return `no node with quorum reports ${name} as offline, so it will not be fenced`;
   if (view.runnerOnOne === true)

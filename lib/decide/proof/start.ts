@@ -23,6 +23,7 @@ import { insufficientProofText } from './proof-text.ts';
 import { decideRetirement } from './autostart-block.ts';
 import { allCopies } from '../copies/find-copies.ts';
 import { outdatedAt } from '../../model/cluster/outdated-view.ts';
+import { claimText, peerClaim } from '../instances.ts';
 
 export interface PlannedStart {
   readonly guest: ProtectedGuest;
@@ -86,7 +87,10 @@ export function startObjections(input: StartInput): Objection[] {
   const views = viewsOf(guest, observation, state.containers[guest.name]);
   // The lists may omit the original (its config was moved away), so always check the copy that the journal names.
   if (from !== null && !others.some((i) => isSameLocation(i, from))) others.push(from);
+  const instance = { inventory: input.inventory, guest, copies: seen, observation };
+  const claim = peerClaim(instance);
   return [
+    ...(claim === null ? [] : [definiteObjection(claimText(instance, claim))]),
     // Readings must be fresh even if there is no other copy to prove stopped: another host may have created one since.
     ...[...new Set([view, ...views])].flatMap(({ at }) =>
       isFresh(at, now) ? [] : [missingEvidence(`the last poll is ${Math.round((now - at) / 1000)} s old`)],

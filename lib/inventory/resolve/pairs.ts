@@ -87,20 +87,12 @@ function resolveMembers(
   });
 }
 
-/** An instance knows its node by the host name, and is responsible for guests by their node. */
 function checkMutual(
   part: ParsedFile,
   [first, second]: readonly [Target, Target],
   { mainFiles }: ResolvedClusters,
   { report }: ResolveContext,
 ): void {
-  if (first.node === second.node)
-    report.add(
-      part,
-      ['pair', 'nodes'],
-      `both nodes are named ${first.node}`,
-      'give the nodes different host names',
-    );
   for (const [name, { file }] of mainFiles)
     if (name !== first.cluster && name !== second.cluster)
       report.add(

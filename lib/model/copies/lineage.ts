@@ -9,6 +9,7 @@ import * as z from 'zod';
 import { hasPrefix, parseNotesLine, replaceNotesLine, formatNotesLine } from './notes-line.ts';
 import { ONBOOT_PREFIX } from './onboot-note.ts';
 import { formatStandby, STANDBY_PREFIX, type Standby } from './standby.ts';
+import { INSTANCE_PREFIX } from './instance-note.ts';
 
 /** The content of the lineage line in a copy's description. */
 export const Lineage = z.object({
@@ -135,7 +136,7 @@ export function withoutLineage(description: string): string {
     .split(/\r?\n/)
     .filter(
       (text) =>
-        ![PREFIX, STANDBY_PREFIX, ONBOOT_PREFIX].some((prefix) => hasPrefix(text, prefix)) &&
+        ![PREFIX, STANDBY_PREFIX, ONBOOT_PREFIX, INSTANCE_PREFIX].some((prefix) => hasPrefix(text, prefix)) &&
         !text.startsWith(SUMMARY_PREFIX),
     )
     .join('\n')
@@ -158,6 +159,8 @@ export function composeDescription(parts: {
     ...(parts.line === null
       ? []
       : ['epoch' in parts.line ? formatLineage(parts.line) : formatStandby(parts.line)]),
+    // It may be the claim of the operation that is writing.
+    ...parts.previous.split(/\r?\n/).filter((text) => hasPrefix(text, INSTANCE_PREFIX)),
   ].join('\n\n');
   const rest = withoutLineage(parts.previous);
   return rest === '' ? head : `${head}\n\n${rest}`.slice(0, DESCRIPTION_MAX);

@@ -93,7 +93,9 @@ export function planDetailReads(input: ObserveInput, observation: Observation): 
       copies.unsettled !== undefined ||
       // The guest's onboot must be known as it was right before its node failed.
       guest.failover.autostart === 'proxwarden' ||
-      record.onbootBefore !== undefined;
+      record.onbootBefore !== undefined ||
+      // No list shows the other instance's claim.
+      inventory.mutual !== undefined;
     // No list shows that a copy's notes were edited.
     if (!unknown && current !== null && (current.epoch > 0 || now - identity.readAt > IDENTITY_STALE_MS))
       addTo(stale, current.cluster, { ...current, readAt: identity.readAt });

@@ -190,3 +190,10 @@ function errorCodes(error: unknown): string[] {
 function firstLine(text: string): string {
   return text.split('\n')[0]?.trim() ?? '';
 }
+
+/** Whether a write with a `digest` was refused because the config has changed since it was read. */
+export function isConfigChanged(error: unknown): boolean {
+  return (
+    error instanceof RequestError && /detected modified configuration|checksum mis+match/.test(error.raw)
+  );
+}

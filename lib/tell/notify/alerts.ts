@@ -21,6 +21,8 @@ import { blockingGate, plainEvidence, stoppingGate } from '../../decide/gate.ts'
 import { INTERNAL } from '../../model/internal.ts';
 import { isBeingPowerCycled } from '../../decide/proof/power-cycle.ts';
 import { lowStorages } from '../../decide/target/low-space.ts';
+import { isLeftToPeer } from '../../decide/instances.ts';
+import { memberName, ownNode, peerOf } from '../../model/inventory/mutual.ts';
 
 /** Brief network problems resolve on their own, so they are reported only after this time. */
 const ALERT_DELAY_MS = 600_000;
@@ -39,11 +41,11 @@ export function alertsOf(result: RunResult, inventory: Inventory, now: number): 
   return [
     ...guestAlerts(result, inventory, now),
     ...bootOrderAlerts(result),
-    ...visibilityAlerts(result),
+    ...visibilityAlerts(result, inventory),
     ...poweredOffAlerts(result, inventory, now),
     ...distrustedFenceAlerts(result, inventory),
-    ...lowSpaceAlerts(result),
-    ...pauseAlerts(result, now),
+    ...lowSpaceAlerts(result, inventory),
+    ...pauseAlerts(result, inventory, now),
     ...dailyCheckAlerts(result),
   ];
 }
@@ -88,8 +90,12 @@ function guestAlerts(result: RunResult, inventory: Inventory, now: number): Aler
       delayMs: Math.min(...all.map(({ delayMs = 0 }) => delayMs)),
     };
   });
+  const ofPeer = new Set(decisions.filter(isLeftToPeer).map(({ container }) => container));
   const stopped = Object.entries(state.containers).flatMap(([container, { verdict, stoppedByHand }]) =>
-    verdict?.kind === 'stopped-by-hand' && verdict.until === undefined && stoppedByHand !== null
+    verdict?.kind === 'stopped-by-hand' &&
+    verdict.until === undefined &&
+    stoppedByHand !== null &&
+    !ofPeer.has(container)
       ? [
           {
             key: `stopped-by-hand ${container}`,
@@ -172,9 +178,14 @@ function bootOrderAlerts({ state, observation }: RunResult): Alert[] {
 }
 
 /** One alert for loss of visibility, whether a cluster is unreachable or the observation is inconclusive. */
-function visibilityAlerts({ state, problems: all, decisions, observation }: RunResult): Alert[] {
+function visibilityAlerts(
+  { state, problems: all, decisions, observation }: RunResult,
+  inventory: Inventory,
+): Alert[] {
   // If the surviving node of a two-node cluster lacks something, each blocked guest already has an alert with the fix.
-  const general = all.filter(({ container }) => container === undefined);
+  const general = all.filter(
+    ({ container, cluster }) => container === undefined && !isReportedByPeer(inventory, observation, cluster),
+  );
   const problems = general.filter(
     ({ cluster }) =>
       cluster === undefined ||
@@ -209,6 +220,19 @@ function visibilityAlerts({ state, problems: all, decisions, observation }: RunR
           delayMs: problems.some(({ urgent }) => urgent === true) ? QUORUM_ALERT_DELAY_MS : ALERT_DELAY_MS,
         },
       ];
+}
+
+/** In a mutual pair, an API that is down is reported from the other node, which sees that too. */
+function isReportedByPeer(
+  inventory: Inventory,
+  { clusters }: RunResult['observation'],
+  cluster = '',
+): boolean {
+  return (
+    cluster === ownNode(inventory)?.cluster &&
+    clusters[peerOf(inventory, cluster)?.cluster ?? '']?.via != null &&
+    clusters[cluster]?.endpoints.every(({ failure }) => failure === 'network') === true
+  );
 }
 
 /**
@@ -255,8 +279,9 @@ function distrustedFenceAlerts({ state }: RunResult, { clusters }: Inventory): A
   );
 }
 
-function lowSpaceAlerts({ observation, state }: RunResult): Alert[] {
+function lowSpaceAlerts({ observation, state }: RunResult, inventory: Inventory): Alert[] {
   return Object.values(observation.clusters).flatMap((view) => {
+    if (inventory.mutual !== undefined && view.cluster !== ownNode(inventory)?.cluster) return [];
     const keyOf = (place: string): string => `space ${view.cluster}/${place}`;
     return lowStorages(view, { wasLow: (place) => Object.hasOwn(state.needs, keyOf(place)) }).map(
       ({ place, text, fix }) => ({
@@ -275,7 +300,12 @@ function lowSpaceAlerts({ observation, state }: RunResult): Alert[] {
  * Alerts for pauses and maintenance. Whoever set one may have forgotten it after a day. One without an end time is
  * reported early, so that other operators know of it.
  */
-function pauseAlerts({ state: { paused, maintenance }, observation }: RunResult, now: number): Alert[] {
+function pauseAlerts(
+  { state: { paused, maintenance }, observation }: RunResult,
+  inventory: Inventory,
+  now: number,
+): Alert[] {
+  const own = ownNode(inventory);
   const forgotten = { delayMs: LONG_SUSPENSION_MS, reminderMs: LONG_SUSPENSION_MS };
   const patience = ({ until }: Suspension) =>
     until === null ? { ...forgotten, delayMs: ALERT_DELAY_MS } : forgotten;
@@ -289,7 +319,10 @@ function pauseAlerts({ state: { paused, maintenance }, observation }: RunResult,
           {
             key: 'paused',
             container: null,
-            title: 'ProxWarden is paused, no guest is protected',
+            title:
+              own === null
+                ? 'ProxWarden is paused, no guest is protected'
+                : `ProxWarden is paused on ${memberName(inventory, own.cluster)}`,
             text: pauseText(paused, now),
             next: 'to resume, run `proxwarden unpause`',
             // No delay if ProxWarden paused itself, because no operator knows of that pause.

@@ -11,7 +11,7 @@ import type { Alert } from './notices.ts';
 export function nodeDownAlert(
   { inventory, state, now }: Situation,
   { cluster, node, requested }: NodeDown,
-  { from, backupAt }: FailoverAction,
+  { from, backupAt, fence }: FailoverAction,
 ): Pick<Alert, 'title' | 'text' | 'next' | 'replacesDown' | 'action'> {
   const isAmbiguous = Object.keys(state.lastSeenOnline).some(
     (place) => place.endsWith(`/${node}`) && place !== `${cluster}/${node}`,
@@ -20,7 +20,7 @@ export function nodeDownAlert(
   return {
     title: `${node} is down (${counted(requested.length, 'guest')})`,
     text: `a failover would lose ${formatSpan(lostMs)} of data (backup from ${formatMoment(backupAt ?? now, now)})`,
-    next: `check the power and network cable of ${node}. If it has failed, run \`proxwarden failover --node ${isAmbiguous ? `${cluster}/` : ''}${node}\``,
+    next: `check the power and network cable of ${node}. If it has failed, run \`proxwarden failover --node ${isAmbiguous ? `${cluster}/` : ''}${node}\`${inventory.mutual !== undefined && fence.length > 0 ? ', which powers it off' : ''}`,
     replacesDown: true,
     action: { kind: 'failover', place: `${cluster}/${node}` },
   };

@@ -31,17 +31,19 @@ export interface Notifier {
 export interface NotifierDeps {
   readonly targets: readonly NotifyTarget[];
   readonly outbox: OutboxStore;
+  /** Where the commands in a message are to be run. Default: this host's name. */
+  readonly host?: string | undefined;
   readonly runtime: DeliverRuntime & Pick<Runtime, 'runner'>;
 }
 
-export function createNotifier({ targets, outbox, runtime }: NotifierDeps): Notifier {
+export function createNotifier({ targets, outbox, host, runtime }: NotifierDeps): Notifier {
   const failures: string[] = [];
   let last: Promise<void> = Promise.resolve();
 
   let buttonsFor: ButtonSource = () => [];
 
   function messageFor(target: NotifyTarget, notices: readonly Notice[]): Message {
-    const message = withHost(composeMessage(notices), (runtime.runner?.self ?? thisProcess()).host);
+    const message = withHost(composeMessage(notices), host ?? (runtime.runner?.self ?? thisProcess()).host);
     try {
       const buttons = buttonsFor(target, notices);
       return buttons.length === 0 ? message : { ...message, buttons };

@@ -27,6 +27,7 @@ import { quorateApi, runStep, type OperationContext, type Step } from '../../ope
 import { buildRestoreCall } from './restore-call.ts';
 import { runTask } from '../../operation/task.ts';
 import { hasTakenOver } from '../../../model/phase.ts';
+import { claimSteps, releaseClaim } from '../../operation/claim.ts';
 
 export interface ManualRestoreRequest {
   readonly guest: ProtectedGuest;
@@ -78,6 +79,7 @@ export async function restoreManually(context: ActContext, request: ManualRestor
           },
         ]
       : [
+          ...claimSteps(context, action),
           { name: 'restore', run: (c, r) => restoreCopy(c, r, copy, action) },
           { name: 'start', run: (c, r) => startCopy(c, r, copy, action) },
           { name: 'verify', run: (c, r) => verifyCopy(c, r, copy) },
@@ -106,6 +108,7 @@ export async function restoreManually(context: ActContext, request: ManualRestor
     if (action !== null && !hasTakenOver(own.op))
       await runStep(own, { name: 'undo: copy', run: (c, r) => removeUnstarted(c, r, copy) });
     endManualOperation(own, 'failed', messageOf(error));
+    await releaseClaim(own);
     throw error;
   }
   const text = `${backup.volid} restored on ${to.node} as ${guestLabel(request)}${action === null ? ', stopped' : ', started and verified'}`;
@@ -129,6 +132,7 @@ export async function restoreManually(context: ActContext, request: ManualRestor
         };
     });
   endManualOperation(own, 'done', text);
+  await releaseClaim(own);
   return text;
 }
 

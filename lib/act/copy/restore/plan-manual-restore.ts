@@ -17,7 +17,12 @@ import type { ActContext } from '../../operation/context.ts';
 import { reservationsOfOthers } from '../../operation/running.ts';
 import type { ManualRestoreRequest } from './manual-restore.ts';
 import { addOnbootOff } from '../onboot-by-shell.ts';
-import { findCurrentCopy, refuseOutdated, usableBackup } from '../../operation/current-copy.ts';
+import {
+  refuseOtherInstance,
+  findCurrentCopy,
+  refuseOutdated,
+  usableBackup,
+} from '../../operation/current-copy.ts';
 import { observeGuestFresh } from '../../operation/observe-fresh.ts';
 import { newestOnboot } from '../../../decide/backups/onboot.ts';
 import { shellWord } from '../../../util/text.ts';
@@ -49,6 +54,7 @@ export async function planRestore(
   const seen = findCurrentCopy(context, guest, observation);
   const { current } = seen;
   refuseOutdated(guest, observation, current);
+  refuseOtherInstance(context, guest, observation);
   if (start) assertMayStart(guest, seen, current, observation);
   else if (options.vmid === undefined)
     throw new InputError(

@@ -17,7 +17,13 @@ import type { BackupView } from '../../../model/cluster/storage.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
 import { busyGuests, reservationsOfOthers, refuseBusy } from '../../../act/operation/running.ts';
 import type { AttemptCopy } from '../../../act/copy/restore/restore-once.ts';
-import { findCurrentCopy, refuseOutdated, usableBackup } from '../../../act/operation/current-copy.ts';
+import {
+  isUnmanaged,
+  refuseOtherInstance,
+  findCurrentCopy,
+  refuseOutdated,
+  usableBackup,
+} from '../../../act/operation/current-copy.ts';
 import { observeGuestFresh } from '../../../act/operation/observe-fresh.ts';
 import { originOf, planBridges } from '../../../decide/target/bridges.ts';
 
@@ -43,6 +49,7 @@ export async function observeSideCopySource(
   const observation = await observeGuestFresh(context, guest, { services: false });
   const { current } = findCurrentCopy(context, guest, observation);
   refuseOutdated(guest, observation, current);
+  if (!isUnmanaged(observation, current)) refuseOtherInstance(context, guest, observation);
   const backup = usableBackup(context, { guest, current, observation, named });
   if (backup.archived === null)
     throw new FailedError(...withSubject(name, `cannot read the config in ${backup.volid}`));

@@ -15,6 +15,7 @@ import { readDrillResults } from '../../../state/drill-results.ts';
 import { toJson } from '../../../tell/formats/json.ts';
 import { formatAgo } from '../../../util/units.ts';
 import type { CommonArgs } from '../../../cli/directories.ts';
+import { guestsOfThisInstance } from '../../../cli/instances.ts';
 
 interface DrillArgs extends CommonArgs {
   readonly dryRun: boolean;
@@ -77,7 +78,7 @@ export async function runDrill(args: DrillArgs, invocation: Invocation): Promise
 
 /** Throws InputError if no guest is named, or several where only one is allowed. */
 function chosen(
-  { inventory, state }: Session,
+  session: Session,
   {
     names,
     all,
@@ -90,6 +91,7 @@ function chosen(
     readonly keep?: string | undefined;
   },
 ): ProtectedGuest[] {
+  const { inventory, state } = session;
   if (all === names.length > 0)
     throw new InputError(all ? 'guest names cannot be combined with --all' : 'specify a guest name or --all');
   if (!all && new Set(names).size === 1) return [requireGuest(inventory, names[0] ?? '')];
@@ -97,7 +99,7 @@ function chosen(
     throw new InputError(`${backup === undefined ? '--keep' : '--backup'} requires exactly one guest name`);
   if (!all) return [...new Set(names)].map((name) => requireGuest(inventory, name));
   const own = Object.values(inventory.guests).filter(({ mode }) => mode === 'protect');
-  return leastRecentlyTestedFirst(own, readDrillResults(state.dir));
+  return leastRecentlyTestedFirst(guestsOfThisInstance(session, own), readDrillResults(state.dir));
 }
 
 async function preview(session: Session, guest: ProtectedGuest, wish: DrillOptions): Promise<string> {

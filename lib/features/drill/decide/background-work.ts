@@ -7,6 +7,7 @@ import type { State } from '../../../model/state/state.ts';
 import { maintenanceGate, nodeInMaintenance } from '../../../decide/suspensions.ts';
 import { missedFailoversIn } from '../../../model/cluster/outdated-view.ts';
 import { outdatedText } from '../../../decide/copies/outdated-view.ts';
+import { isLeftToPeer } from '../../../decide/instances.ts';
 
 export interface BackgroundWorkInput {
   readonly state: Pick<State, 'paused' | 'maintenance'>;
@@ -49,6 +50,7 @@ export function isHealthyAndIdle(
   const { kind, verdict, current } = found;
   return (
     kind === 'none' &&
+    !isLeftToPeer(found) &&
     verdict.kind !== 'unhealthy' &&
     observation.clusters[current?.cluster ?? '']?.quorate === true &&
     maintenanceGate({ state, observation, container, current, now: observation.at }) === null

@@ -64,7 +64,7 @@ async function powerOff(context: ActContext, request: PhoneRequest): Promise<Pro
     delete s.fenceConfirmed[place];
   });
   try {
-    await fenceNode(context, guest, at);
+    await fenceNode(context, guest, { ...at, isRequested: true });
     return null;
   } catch (error) {
     rethrowUnlessStepFailed(error, signal);

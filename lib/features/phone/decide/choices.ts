@@ -101,7 +101,7 @@ export function mayPowerCycle(situation: NodeSituation, at: Target): boolean {
     view !== undefined &&
     !isFailoverRunning &&
     canPowerOn(fencesOf(inventory, at)) &&
-    whyNotFence(situation, view, at.node) === null &&
+    whyNotFence(situation, view, at.node, true) === null &&
     view.fences.some(({ node, power }) => node === at.node && power === 'on') &&
     (state.powerCycles?.[place]?.at ?? -Infinity) < (state.lastSeenOnline[place] ?? 0) &&
     !hasSupersededCopy(situation, at)

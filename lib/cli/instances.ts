@@ -1,0 +1,50 @@
+/** What commands say in a mutual pair, where each instance has its own guests and its own state. */
+import { InventoryError } from '../inventory/problems.ts';
+import type { ProtectedGuest } from '../model/inventory/inventory.ts';
+import { memberName, ownNode } from '../model/inventory/mutual.ts';
+import { listed } from '../util/text.ts';
+import { commandLineOf, type Invocation } from './command.ts';
+import type { CommonArgs } from './directories.ts';
+import { onThisHost, openEffectiveInventory, type Session } from './session.ts';
+import { printWarnings } from './terminal/print.ts';
+
+/** For a command that changes only this host's state, such as a pause. */
+export async function warnThatStateIsLocal(args: CommonArgs, invocation: Invocation): Promise<void> {
+  try {
+    const inventory = await onThisHost(
+      (await openEffectiveInventory(args, invocation)).inventory,
+      invocation,
+    );
+    const others = (inventory.mutual?.nodes ?? [])
+      .filter(({ cluster }) => cluster !== ownNode(inventory)?.cluster)
+      .map(({ cluster }) => memberName(inventory, cluster));
+    if (others.length > 0)
+      printWarnings(invocation.io, [
+        `this does not apply to ProxWarden on ${listed(others)}; run \`${commandLineOf(invocation)}\` on ${listed(others)} too`,
+      ]);
+  } catch (error) {
+    // A pause works without an inventory.
+    if (!(error instanceof InventoryError)) throw error;
+  }
+}
+
+/** For a command on all guests: those that were last seen on this instance's node. The others get a warning. */
+export function guestsOfThisInstance(
+  { inventory, state, invocation }: Session,
+  guests: readonly ProtectedGuest[],
+): ProtectedGuest[] {
+  const { containers } = state.read();
+  const clusterOf = ({ name, cluster }: ProtectedGuest): string =>
+    containers[name]?.current?.cluster ?? cluster;
+  const others = (inventory.mutual?.nodes ?? [])
+    .map(({ cluster }) => cluster)
+    .filter((cluster) => cluster !== ownNode(inventory)?.cluster);
+  for (const cluster of others) {
+    const names = guests.filter((guest) => clusterOf(guest) === cluster).map(({ name }) => name);
+    if (names.length > 0)
+      printWarnings(invocation.io, [
+        `skipping ${listed(names)}; run \`${commandLineOf(invocation)}\` on ${memberName(inventory, cluster)} too`,
+      ]);
+  }
+  return guests.filter((guest) => !others.includes(clusterOf(guest)));
+}
