@@ -1,20 +1,25 @@
-/** Creates a VM with new, empty disks: `scsi0: local:0.01`. Measured on 9.2; the errors come from Proxmox's source. */
+/**
+ * Creates a VM with new disks: `local:0.01` (empty), `local:0,import-from=VOLID` or `local:cloudinit`. Measured on 9.2;
+ * imports and errors come from Proxmox's source.
+ */
 import type { Caller } from '../../api/access/auth.ts';
 import { ApiError, parameterError } from '../../api/http.ts';
 import type { Params } from '../../api/params.ts';
 import type { Disk } from '../../storage/storage.ts';
+import { isDirectory } from '../../storage/types.ts';
 import { TaskAborted, TaskFailure, type Worker } from '../../tasks.ts';
 import type { World } from '../../world.ts';
-import type { GuestConfig } from '../config.ts';
+import { parseProperties, type GuestConfig } from '../config.ts';
 import { demandBridges, normalised, takenBy } from '../container/create.ts';
 import { NOT_CONFIG, storedVmNet } from './create-vm.ts';
 import { poolPrivilegesFor } from '../pool-privileges.ts';
 import { demandTags } from '../tags.ts';
-import { isDrive } from './vm-disks.ts';
+import { isCloudInit, isDrive } from './vm-disks.ts';
 import { demandKey } from './vm-privileges.ts';
 
 const MAKING_MS = 500;
-const NEW_DISK = /^([^:/\s]+):(\d+(?:\.\d+)?)$/;
+const CLOUD_INIT_MIB = 4;
+const NEW_DISK = /^([^:/\s]+):(cloudinit|\d+(?:\.\d+)?)(?:,import-from=(\S+))?$/;
 /** No OS is installed, so nothing handles the power button. */
 const EMPTY = { services: [], usedMiB: 1, system: { ignoresPowerButton: true } };
 
@@ -67,11 +72,10 @@ export async function runNewVm(world: World, worker: Worker, request: NewVmReque
           key,
           storedVmNet(value, () => core.newMac()),
         );
-      const [, id = '', gib] = isDrive(key) ? (NEW_DISK.exec(value) ?? []) : [];
-      if (gib === undefined) continue;
-      const disk = makeDisk(world, worker, { node, vmid, id }, Number(gib));
+      if (!isDrive(key)) continue;
+      const disk = makeDisk(world, worker, request, value);
       made.push(disk);
-      values.set(key, `${disk.volid},size=${sizeOf(disk)}`);
+      values.set(key, `${disk.volid},${isCloudInit(value) ? 'media=cdrom' : `size=${sizeOf(disk)}`}`);
       worker.log(`${key}: successfully created disk '${values.get(key) ?? ''}'`);
     }
     await worker.sleep(MAKING_MS);
@@ -100,12 +104,22 @@ export async function runNewVm(world: World, worker: Worker, request: NewVmReque
 function makeDisk(
   { core, storages }: World,
   worker: Worker,
-  { node, vmid, id }: { readonly node: string; readonly vmid: number; readonly id: string },
-  gib: number,
+  { node, vmid, given }: NewVmRequest,
+  value: string,
 ): Disk {
+  const [, id = '', gib, from] = NEW_DISK.exec(value) ?? [];
   const storage = storages.demand(id, node);
-  const kib = Math.ceil(gib * 1024 * 1024);
-  const volid = storages.nextVolid(storage, node, vmid);
+  const source = from === undefined ? undefined : storages.disk(from, node);
+  if (from !== undefined && source === undefined) throw new TaskFailure(`volume '${from}' does not exist`);
+  const kib = Math.ceil(
+    (source?.sizeMiB ?? (isCloudInit(value) ? CLOUD_INIT_MIB : Number(gib) * 1024)) * 1024,
+  );
+  const cloudInit = isDirectory(storage) ? `${vmid}/vm-${vmid}-cloudinit.qcow2` : `vm-${vmid}-cloudinit`;
+  const volid = isCloudInit(value) ? `${id}:${cloudInit}` : storages.nextVolid(storage, node, vmid);
+  // An imported system takes its address from cloud-init.
+  const address = parseProperties(given.get('ipconfig0') ?? '').get('ip');
+  const content =
+    source === undefined ? EMPTY : { ...source.content, system: { ...source.content.system, address } };
   worker.log(`Formatting '${storages.pathOf(volid)}', fmt=raw size=${kib * 1024} preallocation=off`);
   const disk = {
     volid,
@@ -114,7 +128,7 @@ function makeDisk(
     vmid,
     sizeMiB: kib / 1024,
     ctime: core.seconds(),
-    content: { ...EMPTY, identity: core.randomHex(8) },
+    content: { ...content, identity: core.randomHex(8) },
   };
   storages.addDisk(disk);
   return disk;
