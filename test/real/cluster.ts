@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { request } from 'undici';
 import * as z from 'zod';
 import { withDeadline } from '../../lib/util/clock.ts';
+import type { Kind } from './combination.ts';
 import type { Driver, InLab, Site } from './driver.ts';
 import { until, type Patience } from './wait.ts';
 
@@ -32,6 +33,17 @@ const ListedGuest = z.object({
   status: z.string().optional(),
 });
 export type ListedGuest = z.infer<typeof ListedGuest>;
+
+/** A guest on its node. Default kind: a container. */
+interface Place {
+  readonly node: string;
+  readonly vmid: number;
+  readonly kind?: Kind;
+}
+
+export function pathOf({ node, vmid, kind }: Place): string {
+  return `/nodes/${node}/${kind === 'vm' ? 'qemu' : 'lxc'}/${vmid}`;
+}
 
 export class Cluster {
   readonly #driver: Driver;
@@ -114,7 +126,11 @@ export class Cluster {
     patience?: Patience,
   ): Promise<void> {
     const upid = await this.begin(method, path, params);
-    if (typeof upid !== 'string' || !upid.startsWith('UPID:')) return;
+    if (typeof upid === 'string' && upid.startsWith('UPID:')) await this.untilEnd(upid, patience);
+  }
+
+  /** Waits for a task, and rejects if it fails. */
+  async untilEnd(upid: string, patience?: Patience): Promise<void> {
     const status = `/nodes/${upid.split(':')[1] ?? ''}/tasks/${encodeURIComponent(upid)}/status`;
     const end = await until(
       this.#driver,
@@ -124,7 +140,7 @@ export class Cluster {
       },
       patience,
     );
-    if (!/^(OK|WARNINGS)/.test(end)) throw new Error(`${method} ${path}: ${end}`);
+    if (!/^(OK|WARNINGS)/.test(end)) throw new Error(`${upid} failed: ${end}`);
   }
 
   /** Like `call`, but returns the reply (such as a task ID) at once. */
@@ -137,18 +153,28 @@ export class Cluster {
     return this.get('/cluster/resources?type=vm', z.array(ListedGuest), via);
   }
 
-  /** The config of a container. */
-  config({ node, vmid }: { readonly node: string; readonly vmid: number }): Promise<Record<string, unknown>> {
-    return this.get(`/nodes/${node}/lxc/${vmid}/config`, z.record(z.string(), z.unknown()));
+  config(place: Place): Promise<Record<string, unknown>> {
+    return this.get(`${pathOf(place)}/config`, z.record(z.string(), z.unknown()));
+  }
+
+  /** The type of each storage, by its ID. */
+  async storageTypes(): Promise<Map<string, string>> {
+    const rows = await this.get('/storage', z.array(z.object({ storage: z.string(), type: z.string() })));
+    return new Map(rows.map(({ storage, type }) => [storage, type]));
   }
 
   /** Waits until a task of this type (`vzrestore`, `vzdump`, `startall` …) is running on the node, and returns its ID. */
-  untilTask(node: string, type: string, vmid?: number): Promise<string> {
+  untilTask(
+    node: string,
+    type: string,
+    vmid?: number,
+    patience: Patience = { everySeconds: 0.1 },
+  ): Promise<string> {
     const find = async (): Promise<string | undefined> => {
       const tasks = await this.get(`/nodes/${node}/tasks?source=active`, z.array(Task));
       return tasks.find((task) => task.type === type && (vmid === undefined || task.id === `${vmid}`))?.upid;
     };
-    return until(this.#driver, `${type} runs on ${node}`, find, { everySeconds: 0.1 });
+    return until(this.#driver, `${type} runs on ${node}`, find, patience);
   }
 
   /** Waits until these nodes (default: all) have quorum, see each other and the backups, and have started their guests. */

@@ -4,16 +4,19 @@ import { dirname, resolve } from 'node:path';
 import { parse } from 'yaml';
 import * as z from 'zod';
 import { InputError, messageOf } from '../../lib/util/errors.ts';
+import { KINDS, storagesOf } from './combination.ts';
 import { TOPOLOGIES } from './driver.ts';
 
-export const USAGE = `usage: npm run test:real -- CONFIG [WORD…] [--keep]
+export const USAGE = `usage: npm run test:real -- CONFIG [WORD…] [--list] [--keep]
 
 Installs the packed tarball and runs the sequences of test/real/sequences
 against a throwaway Proxmox VE cluster without guests. The suite cuts the power
 of its nodes. This machine needs ssh and script, and must reach the nodes and
 the guests.
 
-  WORD    run the sequences whose label (NAME/TOPOLOGY/ACCESS) contains it
+  WORD    run the sequences whose label contains it. A label is
+          NAME/TOPOLOGY/ACCESS, or NAME@GUEST+STORAGE+BACKUP/TOPOLOGY/ACCESS
+  --list  print the labels, and do not contact the nodes
   --keep  stop at the first failure, and leave the cluster as it is
 
 CONFIG is a YAML file:
@@ -28,6 +31,15 @@ CONFIG is a YAML file:
     servers: [10.0.0.9]       # the servers of all network storages
   template: nas:vztmpl/web.tar.zst # a container with a web server on port 80
   webRoot: /var/www/html      # the directory that it serves
+  combinations:               # optional: further guest kinds and storages
+    - { guest: container, storage: local-zfs, backup: pbs }
+    - { guest: vm, storage: local-lvm, backup: pbs }
+  vm:                         # only for combinations with a VM
+    image: nas:import/web.qcow2 # with cloud-init, the guest agent, and a web
+                              # server that serves webRoot on port 80
+    params: { memory: 1024 }  # optional: as for qm create
+  standIns:                   # optional: what differs from a production setup,
+    vm: no KVM                # by storage ID, or nodes, container or vm
   diskGiB: 2
   bridge: vmbr0
   guestAddresses: [10.0.0.101/24, 10.0.0.102/24, 10.0.0.103/24, 10.0.0.104/24]
@@ -55,6 +67,14 @@ const Config = z
     }),
     template: z.string(),
     webRoot: z.string().startsWith('/'),
+    combinations: z.array(z.strictObject({ guest: z.enum(KINDS), storage: Word, backup: Word })).default([]),
+    vm: z
+      .strictObject({
+        image: z.string().min(1),
+        params: z.record(z.string(), z.union([z.string(), z.number()])).default({}),
+      })
+      .optional(),
+    standIns: z.record(z.string(), z.string().min(1)).default({}),
     diskGiB: z.number().positive().default(2),
     bridge: Word.default('vmbr0'),
     guestAddresses: z.array(z.cidrv4()).min(4),
@@ -63,6 +83,20 @@ const Config = z
   .refine(({ topology, nodes }) => nodes.length === (topology === 'three' ? 3 : 2), {
     path: ['nodes'],
     error: 'the number of nodes does not match the topology',
+  })
+  .refine(({ combinations, vm }) => vm !== undefined || combinations.every(({ guest }) => guest !== 'vm'), {
+    path: ['vm'],
+    error: 'a combination with a VM needs vm.image',
+  })
+  .superRefine((config, context) => {
+    // A misspelled key would report a stand-in as real.
+    const parts = ['nodes', ...KINDS, ...storagesOf(config)];
+    for (const key of Object.keys(config.standIns).filter((part) => !parts.includes(part)))
+      context.addIssue({
+        code: 'custom',
+        path: ['standIns', key],
+        message: `expected one of ${parts.join(', ')}`,
+      });
   });
 
 /** `home`: the directory of the file, where the commands run. */

@@ -2,6 +2,7 @@
 import type { Dispatcher } from 'undici';
 import type { Clock } from '../../lib/util/clock.ts';
 import type { Lab } from '../../lib/lab/lab.ts';
+import type { Combination } from './combination.ts';
 import type { Devices } from './devices.ts';
 import type { Copy, Observer } from './observer.ts';
 
@@ -23,7 +24,13 @@ export interface Site {
     /** The servers of network storages. */
     readonly servers?: readonly string[];
   };
+  /** Those besides containers on `storage.local` with backups on `storage.backup`. */
+  readonly combinations: readonly Combination[];
   readonly template: string;
+  /** `image`: a disk with cloud-init, the guest agent and a web server. `params`: for `POST /nodes/NODE/qemu`. */
+  readonly vm?:
+    | { readonly image: string; readonly params: Readonly<Record<string, string | number>> }
+    | undefined;
   readonly diskGiB: number;
   readonly bridge: string;
   /** Free addresses for guests: `10.0.0.101/24`. */
@@ -66,6 +73,8 @@ export interface Driver {
   readonly dispatcher: Dispatcher;
   /** Power is switched through `devices`. */
   network(node: string, state: 'connect' | 'disconnect'): Promise<void>;
+  /** Reconnects and powers on the nodes that were disconnected, until the observer knows what ran there meanwhile. */
+  catchUp(): Promise<void>;
   /** Runs a shell command as root and returns its output. Rejects if the command fails. */
   root(node: string, command: string, inLab: InLab): Promise<string>;
   /** Authorizes a key for root on the nodes and returns the inventory's `shell` setting. */
@@ -74,6 +83,8 @@ export interface Driver {
   start(args: readonly string[], answers?: Answers): Process;
   /** Stores the page that a running copy serves at `address`. */
   writePage(copy: Copy, address: string, text: string): Promise<void>;
+  /** Makes a running copy write the next number to that page every second, until it stops. Its backups do not count on. */
+  startCounter(copy: Copy, address: string): Promise<void>;
   /** Fetches that page; null: no response. */
   readPage(address: string): Promise<string | null>;
   /** Adds a line to the transcript. */

@@ -16,9 +16,10 @@ import { here } from '../scenarios/harness/programs.ts';
 import { Runner } from '../scenarios/harness/runner.ts';
 import { ipOfNode, WorldFile, worldOf } from '../scenarios/harness/world.ts';
 import { scratchFolder } from '../scratch.ts';
+import { baseOf, withStorages, type Combination } from './combination.ts';
 import { Devices } from './devices.ts';
 import type { Answers, Driver, InLab, Process, Site, Topology } from './driver.ts';
-import { Observer } from './observer.ts';
+import { Observer, type Copy } from './observer.ts';
 
 const DEVICES = '10.0.0.5:8080';
 /** It is stored in a file, so it can't be one of the marked secrets. */
@@ -26,6 +27,26 @@ const PASSWORD = 'password of the lab';
 /** The certificate that the harness shows for every node. */
 const FINGERPRINT = Array<string>(32).fill('AB').join(':');
 const YEAR_MS = 365 * 86_400_000;
+
+/** The lab's site, apart from its nodes. */
+export const LAB_SITE = {
+  storage: { local: 'local', backup: 'nas', shared: 'nas' },
+  combinations: [
+    { guest: 'container', storage: 'local-zfs', backup: 'pbs' },
+    { guest: 'vm', storage: 'local-lvm', backup: 'pbs' },
+    { guest: 'vm', storage: 'local', backup: 'nas' },
+  ],
+} as const satisfies Partial<Site>;
+
+const VM_IMAGE = {
+  volid: 'nas:8000/base-8000-disk-0.qcow2',
+  storage: 'nas',
+  node: null,
+  vmid: 8000,
+  sizeMiB: 16,
+  ctime: 0,
+  content: { identity: 'image', services: [], usedMiB: 5, system: { agent: true } },
+};
 
 /** A fresh installation: only root exists. */
 const freshSpec: typeof worldOf = (file, net): WorldSpec => {
@@ -44,7 +65,7 @@ export class LabDriver implements Driver {
   readonly isReal = false;
   readonly clock = new VirtualClock();
   readonly directory = scratchFolder('sequence');
-  readonly observer = new Observer();
+  readonly observer = new Observer(this.clock);
   readonly devicesUrl = `http://${DEVICES}`;
   readonly transcript: string[] = [];
   readonly site: Site;
@@ -55,38 +76,51 @@ export class LabDriver implements Driver {
   readonly #runners = new Map<number, Runner>();
   readonly #start = this.clock.now();
   #pid = 1000;
+  #isClosed = false;
   readonly #loggedEvents = new Map<string, number>();
 
-  constructor(topology: Topology) {
+  constructor(topology: Topology, combination: Combination = baseOf(LAB_SITE)) {
     watchFiles();
     const { clock } = this;
     const names = topology === 'three' ? ['pve1', 'pve2', 'pve3'] : ['pve1', 'pve2'];
     const isStandalone = topology === 'standalone';
-    this.site = {
+    const site: Site = {
+      ...LAB_SITE,
       topology,
       nodes: names.map((name, index) => ({
         name,
         address: isStandalone ? ipOfNode(0, index) : ipOfNode(index),
       })),
       passwordFile: join(this.directory, 'password'),
-      storage: { local: 'local', backup: 'nas', shared: 'nas' },
+      vm: { image: VM_IMAGE.volid, params: {} },
       template: 'nas:vztmpl/alpine-3.19-default_20240207_amd64.tar.zst',
       diskGiB: 0.125,
       bridge: 'vmbr0',
       guestAddresses: [1, 2, 3, 4, 5, 6].map((n) => `10.0.0.10${n}/24`),
     };
+    // The lab has only the storages that this combination needs.
+    this.site = withStorages({ ...site, combinations: [] }, combination);
     writeFileSync(this.site.passwordFile, PASSWORD, { mode: 0o600 });
     const nas = { id: 'nas', content: ['backup', 'vztmpl', 'rootdir', 'images'], shared: true };
     const storages = [
       { id: 'local', content: ['rootdir', 'images'] },
       { id: 'local-lvm', type: 'lvmthin', content: ['rootdir', 'images'] },
       isStandalone ? { ...nas, export: 'nas' } : nas,
+      ...[
+        { id: 'local-zfs', type: 'zfspool', content: ['rootdir', 'images'], sparse: true },
+        { id: 'pbs', type: 'pbs', content: ['backup'], shared: true },
+      ].filter(({ id }) => id === combination.storage || id === combination.backup),
     ];
     const [first, second] = names.map((name) => ({ cluster: null, nodes: [name], storages }));
     const world = WorldFile.parse(
       isStandalone
         ? { ...first, others: { second } }
-        : { nodes: names, qdevice: topology === 'two-qdevice', storages },
+        : {
+            nodes: names,
+            qdevice: topology === 'two-qdevice',
+            storages,
+            scheduler: combination.backup === 'pbs',
+          },
     );
     const network: Network = {
       runnerCut: false,
@@ -96,6 +130,7 @@ export class LabDriver implements Driver {
     };
     const labs = new Labs(world, { clock, network, hex: countingHex, specOf: freshSpec });
     this.#labs = labs;
+    if (combination.guest === 'vm') for (const lab of labs.all) lab.storages.addDisk(VM_IMAGE);
     this.dispatcher = labDispatcher(
       { handle: (node, ...rest) => labs.of(node).handle(node, ...rest) },
       clock,
@@ -133,6 +168,9 @@ export class LabDriver implements Driver {
     else this.#labs.of(node).cut(node);
   }
 
+  /** The observer reads the lab's true state, also that of a disconnected node. */
+  async catchUp(): Promise<void> {}
+
   async root(node: string, _command: string, inLab: InLab): Promise<string> {
     const status = this.#labs.nodes().find(({ name }) => name === node);
     if (status?.power !== 'on' || status.network !== 'up') throw new Error(`ssh does not reach ${node}`);
@@ -148,8 +186,20 @@ export class LabDriver implements Driver {
     return this.#launch(args, answers, {});
   }
 
-  async writePage({ node, vmid }: { node: string; vmid: number }, host: string, body: string): Promise<void> {
+  async writePage({ node, vmid }: Copy, host: string, body: string): Promise<void> {
     this.#labs.of(node).install(node, vmid, [{ kind: 'http', host, port: 80, body }]);
+  }
+
+  async startCounter(copy: Copy, address: string): Promise<void> {
+    const isRunning = (): boolean =>
+      this.#labs.running().some(({ node, vmid }) => node === copy.node && vmid === copy.vmid);
+    const count = async (): Promise<void> => {
+      for (let n = 1; !this.#isClosed && isRunning(); n += 1) {
+        await this.writePage(copy, address, `${n}`);
+        await this.clock.sleep(1000);
+      }
+    };
+    void count();
   }
 
   async readPage(address: string): Promise<string | null> {
@@ -168,6 +218,7 @@ export class LabDriver implements Driver {
   }
 
   close(): void {
+    this.#isClosed = true;
     for (const runner of this.#runners.values()) runner.die();
     for (const lab of this.#labs.all) lab.close();
     rmSync(this.directory, { recursive: true, force: true });
@@ -177,8 +228,8 @@ export class LabDriver implements Driver {
   #observe(): void {
     const copies = this.#labs.all
       .flatMap(({ checker }) => checker.connected)
-      .map(({ node, vmid, hostname, identity }) => {
-        return { node, vmid, name: hostname, mac: identity };
+      .map(({ node, vmid, word, hostname, identity }): Copy => {
+        return { node, vmid, kind: word === 'VM' ? 'vm' : 'container', name: hostname, macs: [identity] };
       });
     for (const { name } of [...this.site.nodes, ...this.site.nodes])
       this.observer.report(

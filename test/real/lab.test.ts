@@ -1,15 +1,22 @@
 /** Plays the sequences of `npm run test:real` in the lab. SEQUENCE=a,b selects by label; SHOW=1 prints the transcripts. */
 import { test } from 'node:test';
 import { messageOf } from '../../lib/util/errors.ts';
-import { LabDriver } from './lab-driver.ts';
+import { LAB_SITE, LabDriver } from './lab-driver.ts';
 import { loadVariants, play } from './sequence.ts';
 
-const words = (process.env['SEQUENCE'] ?? '').split(',');
+/** Of the variants on further combinations, only these run without SEQUENCE. */
+const SAMPLE = new Set([
+  'lifecycle@vm+local-lvm+pbs/three/token',
+  'five-minute-job@container+local-zfs+pbs/three/token',
+]);
+const words = process.env['SEQUENCE']?.split(',');
+const isSelected = (label: string): boolean =>
+  words?.some((word) => label.includes(word)) ?? (!label.includes('@') || SAMPLE.has(label));
 
-for (const variant of await loadVariants()) {
-  if (!words.some((word) => variant.label.includes(word))) continue;
+for (const variant of await loadVariants(LAB_SITE)) {
+  if (!isSelected(variant.label)) continue;
   test(`sequence ${variant.label}`, async (t) => {
-    const driver = new LabDriver(variant.topology);
+    const driver = new LabDriver(variant.topology, variant.combination);
     t.after(() => {
       if (process.env['SHOW'] !== undefined) console.log(driver.transcript.join('\n'));
       driver.close();

@@ -7,34 +7,39 @@ import { EXIT, InputError, messageOf } from '../../lib/util/errors.ts';
 import { isBuilt } from '../../scripts/dev/built.ts';
 import { installPackage } from '../e2e/package.ts';
 import { Cluster } from './cluster.ts';
+import { withStorages } from './combination.ts';
 import { loadConfig, USAGE, type Config } from './config.ts';
 import { RealDriver } from './real-driver.ts';
+import { summarize, type Outcome } from './report.ts';
 import { claim, reset } from './reset.ts';
-import { loadVariants, play, type Variant } from './sequence.ts';
+import { loadVariants, play, selectVariants, type Variant } from './sequence.ts';
 
 const atExit = (work: () => void): void => void process.once('exit', work);
 
-async function select({ topology }: Config, words: readonly string[]): Promise<Variant[]> {
-  const all = (await loadVariants()).filter((variant) => variant.topology === topology);
+/** Throws InputError for a word that matches nothing. */
+function select(all: readonly Variant[], words: readonly string[]): Variant[] {
   const unknown = words.filter((word) => !all.some(({ label }) => label.includes(word)));
   if (unknown.length > 0)
     throw new InputError(
       `no sequence matches ${unknown.join(', ')}; there are:\n  ${all.map(({ label }) => label).join('\n  ')}`,
     );
-  return all.filter(({ label, sequence: { name, options } }) =>
-    options.onlyByName === true
-      ? words.some((word) => label.includes(word) && name.includes(word.split('/')[0] || '/'))
-      : words.length === 0 || words.some((word) => label.includes(word)),
-  );
+  return selectVariants(all, words);
 }
 
 async function main(argv: readonly string[]): Promise<number> {
   const keep = argv.includes('--keep');
-  const [file, ...words] = argv.filter((word) => word !== '--keep');
+  const [file, ...words] = argv.filter((word) => word !== '--keep' && word !== '--list');
   if (file === undefined || file.startsWith('-')) throw new InputError(USAGE);
   // npm runs scripts in the project's directory.
   const config = loadConfig(resolve(process.env['INIT_CWD'] ?? '.', file));
-  const variants = await select(config, words);
+  const all = (await loadVariants(config)).filter(({ topology }) => topology === config.topology);
+  const variants = select(all, words);
+  if (argv.includes('--list')) {
+    for (const { label } of variants) console.log(label);
+    const others = words.length === 0 ? all.filter((variant) => !variants.includes(variant)) : [];
+    for (const { label } of others) console.error(`only if named: ${label}`);
+    return EXIT.ok;
+  }
   if (!(await isBuilt())) return EXIT.failed;
   const { bin } = installPackage({ after: atExit });
   const logs = mkdtempSync(join(tmpdir(), 'proxwarden-real-'));
@@ -43,9 +48,10 @@ async function main(argv: readonly string[]): Promise<number> {
   /** Gives `work` a new driver and the cluster with all nodes online. */
   async function withCluster<T>(
     name: string,
+    site: Config,
     work: (driver: RealDriver, cluster: Cluster) => Promise<T>,
   ): Promise<T> {
-    const driver = new RealDriver(config, bin, join(logs, `${name.replaceAll('/', '-')}-`));
+    const driver = new RealDriver(site, bin, join(logs, `${name.replaceAll('/', '-')}-`));
     const close = (): void => driver.close();
     process.once('exit', close);
     try {
@@ -61,24 +67,29 @@ async function main(argv: readonly string[]): Promise<number> {
     }
   }
 
-  const clean = (): Promise<string> =>
-    withCluster('reset', async (driver, cluster) => {
+  const clean = (): Promise<{ version: string; types: Map<string, string> }> =>
+    withCluster('reset', config, async (driver, cluster) => {
       await driver.observer.tolerate(async () => {
         for (const part of cluster.parts()) await claim(driver, part);
         for (const part of cluster.parts()) await reset(driver, part);
       });
-      return (await cluster.get('/version', z.object({ version: z.string() }))).version;
+      const { version } = await cluster.get('/version', z.object({ version: z.string() }));
+      return { version, types: await cluster.storageTypes() };
     });
 
-  const version = await clean();
-  const counts = { passed: 0, failed: 0, skipped: 0 };
+  const { version, types } = await clean();
+  const outcomes: Outcome[] = [];
   for (const variant of variants) {
     console.log(`\n${variant.label}`);
-    const hasPassed = await withCluster(variant.label, async (driver, cluster) => {
+    const start = Date.now();
+    let skipped = 0;
+    const site = withStorages(config, variant.combination);
+    const hasPassed = await withCluster(variant.label, site, async (driver, cluster) => {
       for (const part of cluster.parts()) await claim(driver, part);
+      await driver.startRecorders();
       try {
         await play(variant, driver, (kind, text) => {
-          if (kind === 'skip') counts.skipped += 1;
+          if (kind === 'skip') skipped += 1;
           console.log(`  ${kind.padEnd(4)}  ${text}`);
         });
         return true;
@@ -87,7 +98,7 @@ async function main(argv: readonly string[]): Promise<number> {
         return false;
       }
     });
-    counts[hasPassed ? 'passed' : 'failed'] += 1;
+    outcomes.push({ variant, hasPassed, skipped, ms: Date.now() - start });
     if (keep && !hasPassed) break;
     if (variant.sequence.options.removesNode === true) {
       console.log('\nA node was removed. Rebuild the cluster before you run other sequences.');
@@ -96,11 +107,9 @@ async function main(argv: readonly string[]): Promise<number> {
     await clean();
   }
   const date = new Date().toISOString().slice(0, 10);
-  const { passed, failed, skipped } = counts;
-  console.log(
-    `\n${date}, Proxmox VE ${version}, ${config.topology}: ${passed} passed, ${failed} failed, ${skipped} steps skipped`,
-  );
-  return failed === 0 ? EXIT.ok : EXIT.failed;
+  const title = `${date}, Proxmox VE ${version}, ${config.topology}`;
+  console.log(`\n${summarize(title, outcomes, types, config.standIns)}`);
+  return outcomes.every(({ hasPassed }) => hasPassed) ? EXIT.ok : EXIT.failed;
 }
 
 // The exit handlers end the processes that the suite started. The next run resets the cluster.

@@ -121,6 +121,17 @@ export class ProxWarden {
     }
   }
 
+  /** Powers a fenced node on, and polls until its guests need no autostart block. */
+  async bringBack(node: string): Promise<void> {
+    await this.run(`fence on ${node} --yes ${node}`);
+    await this.#cluster.untilOnline();
+    await this.pollUntil(
+      'no HA entry is left',
+      async ({ code }) =>
+        code === 0 && (await this.#cluster.column('/cluster/ha/resources', 'sid')).length === 0,
+    );
+  }
+
   /** Runs `init` with root's password. It protects the guests that exist now. */
   init(...flags: string[]): Promise<Result> {
     return this.#init(this.#driver.site.nodes[0], CLUSTER, this.tokenFile, flags);

@@ -5,9 +5,11 @@ import { createServer, get } from 'node:http';
 import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { Agent } from 'undici';
+import * as z from 'zod';
 import { systemClock } from '../../lib/util/clock.ts';
 import { messageOf } from '../../lib/util/errors.ts';
 import { shellQuote, sh } from '../../lib/system/sh.ts';
+import { Cluster } from './cluster.ts';
 import type { Config } from './config.ts';
 import { Devices } from './devices.ts';
 import type { Answers, Driver, Process } from './driver.ts';
@@ -16,15 +18,22 @@ import { killProcessesOf, startProcess } from './processes.ts';
 import { MARK } from './reset.ts';
 import { Ssh } from './ssh.ts';
 import { until } from './wait.ts';
-import { watch } from './watch.ts';
+import { START_RECORDER, watch } from './watch.ts';
 
 const COMMAND_MS = 180_000;
 const PAGE_MS = 1_000;
 
+const Started = z.object({ pid: z.number() });
+const Ended = z.object({
+  exited: z.coerce.boolean(),
+  exitcode: z.number().optional(),
+  'err-data': z.string().default(''),
+});
+
 export class RealDriver implements Driver {
   readonly isReal = true;
   readonly clock = systemClock;
-  readonly observer = new Observer();
+  readonly observer = new Observer(systemClock);
   readonly devices = new Devices((node, state) => this.#power(node, state));
   readonly site: Config;
   readonly directory: string;
@@ -34,6 +43,8 @@ export class RealDriver implements Driver {
   readonly #program: string;
   readonly #ssh: Ssh;
   readonly #watches = new Map<string, AbortController>();
+  readonly #wasDisconnected = new Set<string>();
+  readonly #cluster: Cluster;
   readonly #server = createServer((incoming, response) => {
     readText(incoming)
       .then((body) => this.devices.handle(incoming.url ?? '', body))
@@ -50,6 +61,7 @@ export class RealDriver implements Driver {
     this.directory = mkdtempSync(prefix);
     this.transcript = `${this.directory}.log`;
     this.#ssh = new Ssh(config, this.directory);
+    this.#cluster = new Cluster(this);
   }
 
   /** Serves the devices, powers all nodes on, and fetches the authority that signed their certificates. */
@@ -69,6 +81,11 @@ export class RealDriver implements Driver {
     this.dispatcher = new Agent({ connect: { ca }, pipelining: 0 });
   }
 
+  /** Lets each node record its copies, for the times when it can't report them. A reset removes that. */
+  async startRecorders(): Promise<void> {
+    await Promise.all(this.site.nodes.map(({ name }) => this.root(name, START_RECORDER)));
+  }
+
   close(): void {
     killProcessesOf(this.directory);
     for (const watching of this.#watches.values()) watching.abort();
@@ -76,7 +93,18 @@ export class RealDriver implements Driver {
   }
 
   network(node: string, state: 'connect' | 'disconnect'): Promise<void> {
+    if (state === 'disconnect') this.#wasDisconnected.add(node);
     return this.#command(state, node);
+  }
+
+  async catchUp(): Promise<void> {
+    for (const node of this.#wasDisconnected) {
+      // Only a new session reads the record.
+      this.#unwatch(node);
+      await this.#cluster.connect(node);
+      await this.#cluster.powerOn(node);
+      await until(this, `${node} reports to the observer`, () => this.observer.hasReport(node));
+    }
   }
 
   root(node: string, command: string): Promise<string> {
@@ -99,11 +127,13 @@ export class RealDriver implements Driver {
     return startProcess([this.#program, ...args], { directory: this.directory, answers, log });
   }
 
-  async writePage({ node, vmid }: Copy, _address: string, text: string): Promise<void> {
-    const file = shellQuote(`${this.site.webRoot}/marker.txt`);
-    const script = `printf %s ${shellQuote(text)} >${file} && chmod 644 ${file} && sync ${file}`;
-    // Unlike `pct exec`, this also reaches a copy whose config is lost.
-    await this.root(node, `lxc-attach -n ${vmid} -- /bin/sh -c ${shellQuote(script)}`);
+  writePage(copy: Copy, _address: string, text: string): Promise<void> {
+    return this.#runIn(copy, this.#replacePage(shellQuote(text)));
+  }
+
+  startCounter(copy: Copy): Promise<void> {
+    const loop = `n=0; while :; do n=$((n + 1)); ${this.#replacePage('$n')}; sleep 1; done`;
+    return this.#runIn(copy, `setsid /bin/sh -c ${shellQuote(loop)} </dev/null >/dev/null 2>&1 &`);
   }
 
   readPage(address: string): Promise<string | null> {
@@ -131,16 +161,48 @@ export class RealDriver implements Driver {
 
   async #power(node: string, state: 'on' | 'off'): Promise<void> {
     await this.#command(state, node);
-    if (state === 'off') {
-      this.#watches.get(node)?.abort();
-      this.#watches.delete(node);
-      this.observer.forget(node);
-    } else if (!this.#watches.has(node)) {
+    if (state === 'off') this.#unwatch(node);
+    else if (!this.#watches.has(node)) {
       const watching = new AbortController();
       this.#watches.set(node, watching);
       // An unhandled rejection ends the run, which must not continue unobserved.
       void watch(node, this.#ssh, this.observer, watching.signal);
     }
+  }
+
+  #unwatch(node: string): void {
+    this.#watches.get(node)?.abort();
+    this.#watches.delete(node);
+    this.observer.forget(node);
+  }
+
+  /** A shell command that replaces the page in one step, so that no backup has half of it. `text` is a shell word. */
+  #replacePage(text: string): string {
+    const file = shellQuote(`${this.site.webRoot}/marker.txt`);
+    return `printf %s ${text} >${file}.new && chmod 644 ${file}.new && mv ${file}.new ${file} && sync -f ${file}`;
+  }
+
+  async #runIn({ node, vmid, kind }: Copy, script: string): Promise<void> {
+    // Unlike `pct exec`, this also reaches a copy whose config is lost.
+    if (kind === 'container')
+      return void (await this.root(node, `lxc-attach -n ${vmid} -- /bin/sh -c ${shellQuote(script)}`));
+    const agent = `/nodes/${node}/qemu/${vmid}/agent`;
+    // The agent is silent during a boot, and refuses commands while a backup has frozen the file systems.
+    const { pid } = await until(
+      this,
+      `the agent of VM ${vmid} responds`,
+      async () =>
+        Started.parse(
+          await this.#cluster.begin('POST', `${agent}/exec`, { command: '/bin/sh', 'input-data': script }),
+        ),
+      { seconds: 600, everySeconds: 3 },
+    );
+    const end = await until(this, `a command ends in VM ${vmid}`, async () => {
+      const status = await this.#cluster.get(`${agent}/exec-status?pid=${pid}`, Ended);
+      return status.exited && status;
+    });
+    if (end.exitcode !== 0)
+      throw new Error(`${script} in VM ${vmid}: exit ${end.exitcode} ${end['err-data']}`);
   }
 
   async #command(name: keyof Config['commands'], node: string): Promise<void> {

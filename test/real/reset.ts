@@ -4,15 +4,17 @@ import { InputError } from '../../lib/util/errors.ts';
 import { isDrillVmid } from '../../lib/model/copies/drill.ts';
 import { DRILL_POOL } from '../../lib/model/cluster/roles.ts';
 import type { Cluster } from './cluster.ts';
+import { storagesOf } from './combination.ts';
 import type { Driver } from './driver.ts';
 import { FIRST_VMID } from './guest.ts';
 import { until } from './wait.ts';
+import { REMOVE_RECORDER } from './watch.ts';
 
 /** The comment of the suite's ssh key, and the pool that exists while the suite may have left something in the cluster. */
 export const MARK = 'acceptance-suite';
 const USER = 'proxwarden@pve';
 
-/** A vmid of the suite's containers, of their copies, or of a test restore. */
+/** A vmid of the suite's guests, of their copies, or of a test restore. */
 function isOwn(vmid: number): boolean {
   const original = vmid % 1_000_000;
   return isDrillVmid(vmid) || (original >= FIRST_VMID && original < FIRST_VMID + 99);
@@ -33,9 +35,8 @@ async function ownVolumes(
   return volumes.filter(({ vmid }) => vmid !== undefined && isOwn(vmid));
 }
 
-function places({ site: { storage } }: Driver, { nodes }: Cluster): { node: string; storage: string }[] {
-  const ids = new Set([storage.local, storage.backup, storage.shared ?? storage.backup]);
-  return nodes.flatMap(({ name }) => [...ids].map((id) => ({ node: name, storage: id })));
+function places({ site }: Driver, { nodes }: Cluster): { node: string; storage: string }[] {
+  return nodes.flatMap(({ name }) => storagesOf(site).map((id) => ({ node: name, storage: id })));
 }
 
 /** Marks the cluster as the suite's. Throws InputError if it differs from the config or holds anything that a reset could harm. */
@@ -45,7 +46,10 @@ export async function claim(driver: Driver, cluster: Cluster): Promise<void> {
   const problems = (await cluster.guests())
     .filter(({ vmid }) => !isClaimed || !isOwn(vmid))
     .map(({ vmid, node }) => `the suite did not create guest ${vmid} on ${node}`);
-  if (!isClaimed) {
+  const types = await cluster.storageTypes();
+  const missing = storagesOf(driver.site).filter((id) => !types.has(id));
+  problems.push(...missing.map((id) => `the storage ${id} does not exist`));
+  if (!isClaimed && missing.length === 0) {
     if ((await cluster.column('/access/users', 'userid')).includes(USER))
       problems.push(`the user ${USER} exists`);
     for (const place of places(driver, cluster))
@@ -95,20 +99,21 @@ async function clearNode(driver: Driver, cluster: Cluster, node: string): Promis
   const root = (command: string): Promise<string> => cluster.root(node, command, () => undefined);
   const active = `/nodes/${node}/tasks?source=active`;
   await until(driver, `the tasks of ${node} end`, async () =>
-    (await cluster.column(active, 'type')).every((type) => !/^(vz|img)/.test(type)),
+    (await cluster.column(active, 'type')).every((type) => !/^(vz|qm|img)/.test(type)),
   );
   const running = driver.observer.running().filter((copy) => copy.node === node);
   const configured = (await cluster.guests()).filter((guest) => guest.node === node);
   for (const vmid of new Set([...running, ...configured].map((one) => one.vmid).filter(isOwn)))
-    // `pct destroy` refuses locked and half-restored containers. The disks are deleted afterwards.
+    // Proxmox VE refuses to destroy locked and half-restored guests. The disks are deleted afterwards.
     await root(
       `lxc-stop -k -n ${vmid}; while systemctl -q is-active pve-container@${vmid}; do sleep 0.2; done; ` +
-        `rm -f /etc/pve/nodes/${node}/lxc/${vmid}.conf /etc/pve/firewall/${vmid}.fw`,
+        `while pkill -KILL -F /run/qemu-server/${vmid}.pid -f ' -id ${vmid} '; do sleep 0.2; done; ` +
+        `rm -f /etc/pve/nodes/${node}/{lxc,qemu-server}/${vmid}.conf /etc/pve/firewall/${vmid}.fw`,
     );
   await cluster.call('PUT', `/nodes/${node}/config`, { delete: 'startall-onboot-delay' });
   // An HA entry leaves the watchdog armed for ten minutes, which would reset the node in a later sequence.
   await root(
-    `rm -f /etc/systemd/system/pve-guests.service.d/*proxwarden*; systemctl daemon-reload; ` +
+    `${REMOVE_RECORDER}; rm -f /etc/systemd/system/pve-guests.service.d/*proxwarden*; systemctl daemon-reload; ` +
       `if grep -q '"state": *"active"' /etc/pve/nodes/${node}/lrm_status; then systemctl restart pve-ha-lrm; fi`,
   );
 }

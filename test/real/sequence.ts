@@ -4,8 +4,9 @@ import { basename } from 'node:path';
 import * as z from 'zod';
 import { messageOf } from '../../lib/util/errors.ts';
 import { Cluster } from './cluster.ts';
+import { baseOf, nameOf, type Combination, type Kind } from './combination.ts';
 import { CLUSTER_TOPOLOGIES, type Driver, type Site, type Topology } from './driver.ts';
-import { createContainer, type ContainerOptions, type Guest } from './guest.ts';
+import { createGuest, type Guest, type GuestOptions } from './guest.ts';
 import { ACCESSES, ProxWarden, type Access } from './proxwarden.ts';
 import { assertNoSplitBrain, until, type Condition, type Patience } from './wait.ts';
 
@@ -14,12 +15,16 @@ export interface Context {
   readonly site: Site;
   readonly topology: Topology;
   readonly access: Access;
+  /** The guest kind of the variant's combination. Its storages are in `site`. */
+  readonly kind: Kind;
   /** The names of the nodes. */
   readonly nodes: readonly [string, string, ...string[]];
   readonly cluster: Cluster;
   readonly proxwarden: ProxWarden;
   /** Creates and starts a container. Its first marker is its name. */
-  readonly createContainer: (name: string, options: ContainerOptions) => Promise<Guest>;
+  readonly createContainer: (name: string, options: GuestOptions) => Promise<Guest>;
+  /** The same for a guest of that `kind`. */
+  readonly createGuest: (name: string, options: GuestOptions) => Promise<Guest>;
   /** Names a part of the sequence, for the report. */
   readonly step: <T>(title: string, work: () => Promise<T>) => Promise<T>;
   /** Repeats `condition` until it returns a value, and returns that. Errors count as "not yet". */
@@ -42,6 +47,8 @@ interface Options {
   readonly topologies?: readonly Topology[];
   /** Default: both. */
   readonly access?: readonly Access[];
+  /** Runs on each combination of the site, and not only on containers with the default storages. */
+  readonly everyCombination?: true;
   /** On real nodes, runs only if a word selects it: it is slow, or leaves a cluster that must be rebuilt. */
   readonly onlyByName?: boolean;
   /** The cluster cannot be reset afterwards, so the run ends. */
@@ -61,48 +68,79 @@ export class Sequence {
 }
 
 export interface Variant {
-  /** `NAME/TOPOLOGY/ACCESS` */
+  /** `NAME/TOPOLOGY/ACCESS`. On a further combination, the name is `NAME@GUEST+STORAGE+BACKUP`. */
   readonly label: string;
   readonly sequence: Sequence;
   readonly topology: Topology;
   readonly access: Access;
+  readonly combination: Combination;
 }
 
-/** All sequences, each with every topology and access that it applies to. */
-export async function loadVariants(): Promise<Variant[]> {
+/** All sequences, each with every combination, topology and access that it applies to. */
+export async function loadVariants(site: Pick<Site, 'storage' | 'combinations'>): Promise<Variant[]> {
   const sequences: Sequence[] = [];
   for (const file of readdirSync('test/real/sequences').toSorted()) {
     const exported = z.looseObject({}).parse(await import(`./sequences/${basename(file, '.ts')}.ts`));
     sequences.push(...Object.values(exported).filter((one) => one instanceof Sequence));
   }
-  return sequences.flatMap((sequence) =>
-    (sequence.options.topologies ?? CLUSTER_TOPOLOGIES).flatMap((topology) =>
-      (sequence.options.access ?? ACCESSES).map((access) => {
-        return { label: `${sequence.name}/${topology}/${access}`, sequence, topology, access };
-      }),
-    ),
+  const base = baseOf(site);
+  const further = site.combinations.filter((combination) => nameOf(combination) !== nameOf(base));
+  return sequences.flatMap((sequence) => {
+    const {
+      everyCombination,
+      topologies = CLUSTER_TOPOLOGIES,
+      access: accesses = ACCESSES,
+    } = sequence.options;
+    return [base, ...(everyCombination === true ? further : [])].flatMap((combination) => {
+      const name = combination === base ? sequence.name : `${sequence.name}@${nameOf(combination)}`;
+      return topologies.flatMap((topology) =>
+        accesses.map((access) => ({
+          label: `${name}/${topology}/${access}`,
+          sequence,
+          topology,
+          access,
+          combination,
+        })),
+      );
+    });
+  });
+}
+
+/** The variants whose label contains one of the words; without words, all. `onlyByName` needs a part of the name. */
+export function selectVariants(variants: readonly Variant[], words: readonly string[]): Variant[] {
+  return variants.filter(({ label, sequence: { name, options } }) =>
+    options.onlyByName === true
+      ? words.some((word) => label.includes(word) && name.includes(word.split(/[/@]/)[0] || '/'))
+      : words.length === 0 || words.some((word) => label.includes(word)),
   );
 }
 
 export type Reporter = (kind: 'ok' | 'note' | 'skip', text: string) => void;
 
 /** Plays a sequence on a clean cluster. Rejects with the step that failed. */
-export async function play({ sequence, access }: Variant, driver: Driver, report: Reporter): Promise<void> {
+export async function play(
+  { sequence, access, combination }: Variant,
+  driver: Driver,
+  report: Reporter,
+): Promise<void> {
   const { site, clock } = driver;
   const [first = '', second = '', ...others] = site.nodes.map(({ name }) => name);
   const cluster = new Cluster(driver);
   const deferred: (() => Promise<unknown>)[] = [];
-  let containers = 0;
+  let guests = 0;
   const context: Context = {
     isReal: driver.isReal,
     site,
     topology: site.topology,
     access,
+    kind: combination.guest,
     nodes: [first, second, ...others],
     cluster,
     proxwarden: new ProxWarden(driver, cluster, access),
     createContainer: (name, options) =>
-      createContainer(driver, cluster, { ...options, name, index: containers++ }),
+      createGuest(driver, cluster, { ...options, kind: 'container', name, index: guests++ }),
+    createGuest: (name, options) =>
+      createGuest(driver, cluster, { ...options, kind: combination.guest, name, index: guests++ }),
     async step(title, work) {
       const start = clock.now();
       driver.log(`--- ${title}`);
@@ -132,6 +170,8 @@ export async function play({ sequence, access }: Variant, driver: Driver, report
     work().catch((error: unknown) => failures.push(error));
   await attempt(async () => {
     await sequence.script(context);
+    // ProxWarden no longer runs, so only what the nodes have recorded until now counts.
+    await driver.observer.tolerate(() => driver.catchUp());
     assertNoSplitBrain(driver);
   });
   // A failed sequence may have left any state, so the observer's verdict ends here.

@@ -4,15 +4,12 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { Cluster } from './cluster.ts';
+import { baseOf } from './combination.ts';
 import { loadConfig, USAGE } from './config.ts';
-import { LabDriver } from './lab-driver.ts';
-import { Observer, type Copy } from './observer.ts';
+import { LAB_SITE, LabDriver } from './lab-driver.ts';
+import { summarize } from './report.ts';
 import { claim, MARK } from './reset.ts';
-import { play, Sequence } from './sequence.ts';
-
-const original: Copy = { node: 'pve1', vmid: 101, name: 'web', mac: 'BC:24:11:00:00:01' };
-const copy: Copy = { ...original, node: 'pve2', vmid: 1000101 };
-const TWICE = 'web ran twice: 1000101 on pve2 and 101 on pve1';
+import { loadVariants, play, selectVariants, Sequence } from './sequence.ts';
 
 function openLab(t: TestContext): LabDriver {
   const driver = new LabDriver('three');
@@ -20,35 +17,22 @@ function openLab(t: TestContext): LabDriver {
   return driver;
 }
 
-test('a late report is no split-brain until the node confirms it', () => {
-  const observer = new Observer();
-  observer.report('pve1', [original]);
-  observer.report('pve2', [copy]);
-  observer.report('pve2', [copy]);
-  assert.deepEqual([...observer.violations], []);
-  observer.report('pve1', [original]);
-  assert.deepEqual([...observer.violations], [TWICE]);
-});
-
-test('the copies of a disconnected node count as running', () => {
-  const observer = new Observer();
-  observer.report('pve1', [original]);
-  observer.setDisconnected('pve1', true);
-  observer.report('pve2', [copy]);
-  assert.deepEqual([...observer.violations], [TWICE]);
-});
-
 test('split-brain fails a sequence, and deferred work still runs', async (t) => {
   const driver = openLab(t);
   let hasCleanedUp = false;
   const sequence = new Sequence('twins', {}, async ({ createContainer, defer }) => {
     defer(async () => (hasCleanedUp = true));
     for (const [index, node] of ['pve1', 'pve2'].entries()) {
-      const net0 = `name=eth0,bridge=vmbr0,hwaddr=${original.mac},ip=10.0.0.10${index + 1}/24`;
+      const net0 = `name=eth0,bridge=vmbr0,hwaddr=BC:24:11:00:00:01,ip=10.0.0.10${index + 1}/24`;
       await createContainer(`web${index}`, { node, params: { net0 } });
     }
   });
-  const played = play({ label: '', sequence, topology: 'three', access: 'token' }, driver, () => undefined);
+  const combination = baseOf(LAB_SITE);
+  const played = play(
+    { label: '', sequence, topology: 'three', access: 'token', combination },
+    driver,
+    () => undefined,
+  );
   await assert.rejects(driver.clock.run(played), /split-brain: .*9101 on pve1 and 9102 on pve2/);
   assert.ok(hasCleanedUp);
 });
@@ -83,4 +67,61 @@ test('the config in the usage text is valid, and all problems of another are lis
   assert.equal(loadConfig(file).nodes.length, 3);
   writeFileSync(file, example.replace('10.0.0.12', 'pve2').replace('webRoot', 'root'));
   assert.throws(() => loadConfig(file), /(?=.*nodes\.pve2)(?=.*webRoot)/s);
+});
+
+test('a config needs no combinations, but an image for a VM, and a known part for a stand-in', (t) => {
+  const file = join(openLab(t).directory, 'config.yaml');
+  const example = USAGE.slice(USAGE.indexOf('  topology:'));
+  writeFileSync(file, example.replace(/ {2}combinations:.*(?= {2}diskGiB)/s, ''));
+  assert.deepEqual(loadConfig(file).combinations, []);
+  writeFileSync(
+    file,
+    example.replace(/ {2}vm: +#.*(?= {2}standIns)/s, '').replace('vm: no KVM', 'zfs: fuse'),
+  );
+  assert.throws(() => loadConfig(file), /(?=.*needs vm\.image)(?=.*local-zfs, pbs\n.*standIns\.zfs)/s);
+});
+
+test('a cluster without a storage of the config is refused', async (t) => {
+  const driver = openLab(t);
+  Object.assign(driver.site, LAB_SITE);
+  await assert.rejects(
+    driver.clock.run(claim(driver, new Cluster(driver))),
+    /the storage pbs does not exist/,
+  );
+});
+
+test('a label selects one variant, and a combination all that run on it', async () => {
+  const all = (await loadVariants(LAB_SITE)).filter(({ topology }) => topology === 'three');
+  const labels = (...words: string[]): string[] => selectVariants(all, words).map(({ label }) => label);
+  for (const { label } of all) assert.deepEqual(labels(label), [label]);
+  for (const name of ['lifecycle', 'standby-failback'])
+    assert.ok(labels('@vm+local+nas').includes(`${name}@vm+local+nas/three/token`));
+  assert.ok(!labels('/token').includes('benchmark/three/token'));
+});
+
+test('the report names the real parts and the stand-ins of each combination', () => {
+  const [container, vm] = LAB_SITE.combinations;
+  const outcomes = [
+    { variant: { label: 'a', combination: container }, hasPassed: true, skipped: 0, ms: 61_000 },
+    { variant: { label: 'b', combination: vm }, hasPassed: false, skipped: 0, ms: 1 },
+    { variant: { label: 'c', combination: container }, hasPassed: true, skipped: 1, ms: 1 },
+  ];
+  const types = new Map(Object.entries({ 'local-zfs': 'zfspool', 'local-lvm': 'lvmthin', pbs: 'pbs' }));
+  assert.equal(
+    summarize('today', outcomes, types, { 'local-zfs': 'zfs-fuse', vm: 'no KVM' }),
+    `container+local-zfs+pbs
+  real: nodes, container, pbs (pbs)
+  stand-in for local-zfs (zfspool): zfs-fuse
+  stand-in for smart plugs and notification targets: served by the suite
+  ok    a (2 min)
+  skip  c (1 min)
+
+vm+local-lvm+pbs
+  real: nodes, local-lvm (lvmthin), pbs (pbs)
+  stand-in for vm: no KVM
+  stand-in for smart plugs and notification targets: served by the suite
+  FAIL  b (1 min)
+
+today: 2 passed, 1 failed, 1 steps skipped`,
+  );
 });

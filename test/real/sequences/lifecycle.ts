@@ -8,10 +8,10 @@ import { Sequence, type Context } from '../sequence.ts';
 
 const Diagnosis = z.object({ findings: z.array(z.object({ id: z.string(), level: z.string() })) });
 
-export const lifecycle = new Sequence('lifecycle', {}, async (t) => {
+export const lifecycle = new Sequence('lifecycle', { everyCombination: true }, async (t) => {
   const { cluster, proxwarden, step } = t;
   const [home, other] = t.nodes;
-  const web = await t.createContainer('web', { node: home });
+  const web = await t.createGuest('web', { node: home });
   const vmids = async (): Promise<number[]> => (await cluster.guests()).map(({ vmid }) => vmid);
   const untilOnlyOriginal = (): Promise<unknown> =>
     t.until('only the original is left', async () => (await vmids()).join() === `${web.vmid}`, {
@@ -73,9 +73,9 @@ export const lifecycle = new Sequence('lifecycle', {}, async (t) => {
 
   await step('node return', async () => {
     await web.write('on the copy');
-    await bringBack(t, home);
+    await proxwarden.bringBack(home);
     await web.expect({ node: other, marker: 'on the copy' });
-    assert.equal((await cluster.config({ node: home, vmid: web.vmid }))['onboot'], 0);
+    assert.equal((await cluster.config({ node: home, vmid: web.vmid, kind: web.kind }))['onboot'], 0);
   });
 
   await step('failback beside the original, which has data of its own', async () => {
@@ -92,7 +92,7 @@ export const lifecycle = new Sequence('lifecycle', {}, async (t) => {
     await untilHealthy(t);
     await failOver(t, web, home, other);
     await web.expect({ node: other, vmid: standby, marker: 'on the copy' });
-    await bringBack(t, home);
+    await proxwarden.bringBack(home);
     await web.expect({ node: other, vmid: standby });
   });
 
@@ -129,17 +129,6 @@ async function failOver(t: Context, web: Guest, failing: string, remaining: stri
   }
   await proxwarden.pollUntil('web responds', () => web.responding());
   assert.equal(cluster.plug(failing), 'off');
-}
-
-async function bringBack(t: Context, node: string): Promise<void> {
-  const { cluster, proxwarden } = t;
-  await proxwarden.run(`fence on ${node} --yes ${node}`);
-  await cluster.untilOnline();
-  await proxwarden.pollUntil('no HA entry is left', async ({ code }) => {
-    return (
-      code === EXIT.ok && (await cluster.get('/cluster/ha/resources', z.array(z.unknown()))).length === 0
-    );
-  });
 }
 
 /** The names of all users, roles and pools. */

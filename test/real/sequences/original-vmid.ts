@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
-import { EXIT } from '../../../lib/util/errors.ts';
 import type { Cluster } from '../cluster.ts';
 import { Sequence } from '../sequence.ts';
 
@@ -57,13 +56,7 @@ export const originalVmid = new Sequence(
       await proxwarden.pollUntil('web responds', () => web.responding());
       await web.expect({ node: to, marker: 'web' });
       fencedBy = now();
-      await proxwarden.run(`fence on ${from} --yes ${from}`);
-      await cluster.untilOnline();
-      await proxwarden.pollUntil(
-        'no HA entry is left',
-        async ({ code }) =>
-          code === EXIT.ok && (await cluster.column('/cluster/ha/resources', 'sid')).length === 0,
-      );
+      await proxwarden.bringBack(from);
     };
 
     await step('first node failure', async () => {

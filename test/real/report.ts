@@ -1,0 +1,58 @@
+/** The end of the suite's report: the results on each combination, and which of its parts were real. */
+import { groupBy } from '../../lib/util/lists.ts';
+import { nameOf, type Combination } from './combination.ts';
+import type { Variant } from './sequence.ts';
+
+export interface Outcome {
+  readonly variant: Pick<Variant, 'label' | 'combination'>;
+  readonly hasPassed: boolean;
+  /** The number of skipped steps. */
+  readonly skipped: number;
+  readonly ms: number;
+}
+
+/** `types`: the type of each storage. `standIns`: as the config declares them. */
+export function summarize(
+  title: string,
+  outcomes: readonly Outcome[],
+  types: ReadonlyMap<string, string>,
+  standIns: Readonly<Record<string, string>>,
+): string {
+  const lines: string[] = [];
+  for (const [name, group] of groupBy(outcomes, ({ variant }) => nameOf(variant.combination))) {
+    const parts = group
+      .slice(0, 1)
+      .flatMap(({ variant }) => describeParts(variant.combination, types, standIns));
+    lines.push(name, ...[...parts, ...group.map(describeOutcome)].map((line) => `  ${line}`), '');
+  }
+  const passed = outcomes.filter(({ hasPassed }) => hasPassed).length;
+  const skipped = outcomes.reduce((sum, outcome) => sum + outcome.skipped, 0);
+  const total = `${title}: ${passed} passed, ${outcomes.length - passed} failed, ${skipped} steps skipped`;
+  return [...lines, total].join('\n');
+}
+
+function describeOutcome({ variant, hasPassed, skipped, ms }: Outcome): string {
+  const result = hasPassed ? (skipped > 0 ? 'skip' : 'ok') : 'FAIL';
+  return `${result.padEnd(4)}  ${variant.label} (${Math.ceil(ms / 60_000)} min)`;
+}
+
+function describeParts(
+  { guest, storage, backup }: Combination,
+  types: ReadonlyMap<string, string>,
+  standIns: Readonly<Record<string, string>>,
+): string[] {
+  const storages = [...new Set([storage, backup])];
+  const parts = [
+    { name: 'nodes', standIn: standIns['nodes'] },
+    { name: guest, standIn: standIns[guest] },
+    ...storages.map((id) => ({ name: `${id} (${types.get(id) ?? 'unknown type'})`, standIn: standIns[id] })),
+    { name: 'smart plugs and notification targets', standIn: 'served by the suite' },
+  ];
+  const real = parts.filter(({ standIn }) => standIn === undefined).map(({ name }) => name);
+  return [
+    `real: ${real.join(', ') || 'nothing'}`,
+    ...parts.flatMap(({ name, standIn }) =>
+      standIn === undefined ? [] : [`stand-in for ${name}: ${standIn}`],
+    ),
+  ];
+}
