@@ -22,7 +22,7 @@ import { busyGuests } from './operation/running.ts';
 import type { ActContext } from './operation/context.ts';
 import { checkJobCoverage } from './backup/job-coverage.ts';
 import { protectPreOutageBackups } from './backup/pre-outage.ts';
-import { applyObservation } from './run/update-state.ts';
+import { applyObservation, markFailoversDown } from './run/update-state.ts';
 import { regainQuorum, recordPeerPower } from './fence/regain-quorum.ts';
 import { recordHandOver } from './operation/hand-over.ts';
 import { recordAvailability } from './run/availability.ts';
@@ -219,6 +219,7 @@ async function pollAndAct(
     : await protectPreOutageBackups(context, observation, busy, assess);
   const all = decide({ inventory, observation, state: finalState, now, busy, pendingCopies }, assess);
   const decisions = all.filter((d) => options.only?.has(d.container) ?? true);
+  if (!options.dryRun) await markFailoversDown(context, decisions);
   await reportDecisions(context, decisions, options);
   if (!options.dryRun) {
     await latchFlapping(context, decisions);

@@ -3,7 +3,7 @@ import { failoverNodeCommand } from './nodes/failover-advice.ts';
 import { guestLabel } from '../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
 import { formatDuration } from '../util/units.ts';
-import { graceLeftMs, hasJustStarted } from './health/grace.ts';
+import { graceLeftMs, graceOverlapMs, hasJustStarted } from './health/grace.ts';
 import { startGraceLeftMs, usualStartMs } from './health/start-times.ts';
 import { busyGraceLeftMs } from './health/activity.ts';
 import { unprovenFailureOf } from './health/unproven-checks.ts';
@@ -61,9 +61,9 @@ export function allAutomaticGates(guestCase: GuestCase): Gate[] {
 
 /**
  * Waits for a guest that has reached its failure threshold but may still recover. Null: the grace period is over, or a
- * fence reports that the node is off, so it cannot recover.
+ * fence reports that the node is off, so it cannot recover. `mayOverlap`: also if a failover may already begin.
  */
-export function graceGate(guestCase: GuestCase): Gate | null {
+export function graceGate(guestCase: GuestCase, mayOverlap = false): Gate | null {
   const { inventory, guest, copies, record, observation, now } = guestCase;
   const { current } = copies;
   const what = current === null ? 'the guest' : guestLabel(current);
@@ -77,7 +77,7 @@ export function graceGate(guestCase: GuestCase): Gate | null {
       flip,
     );
   const leftMs = graceLeftMs(guest, record.streak, now);
-  if (leftMs === 0) return busyGate(guestCase, flip);
+  if (leftMs <= (mayOverlap ? graceOverlapMs(record.streak) : 0)) return busyGate(guestCase, flip);
   const isSilent = record.streak?.kind === 'silent';
   const view = current === null ? undefined : observation.clusters[current.cluster];
   if (isSilent && view !== undefined && freshOffReading(view, current?.node ?? '', now) !== null) return null;

@@ -7,12 +7,14 @@ import type { BackupView } from '../model/cluster/storage.ts';
 import { archiveOf } from '../model/cluster/volid.ts';
 import type { ObservedStandby } from '../model/copies/standby.ts';
 import type { Copy, FailoverAction, Gate } from '../model/decision.ts';
-import { formatAgo } from '../util/units.ts';
+import { formatAgo, formatDuration } from '../util/units.ts';
+import { isUninspected } from './backups/choose.ts';
 import { createdAtByHostClock } from './backups/clocks.ts';
 import type { GuestCase } from './decision-input.ts';
 import { backupGate, type BackupOutcome } from './failover-gates.ts';
 import { fail } from './gate.ts';
-import { unlistedBackup } from './standby/choose.ts';
+import { backupInStandby } from './standby/choose.ts';
+import { isLagAccepted, standbyLagMs } from './standby/lag.ts';
 import { originOf, planBridges } from './target/bridges.ts';
 import type { PlacementInput } from './target/placement.ts';
 
@@ -26,9 +28,12 @@ interface MoveText {
   readonly isStopped: boolean;
 }
 
+/** `newerBackup`: the backup with newer data than the candidate's, which is its fallback. */
+type CandidateData = BackupOutcome & Pick<FailoverAction, 'newerBackup'>;
+
 export interface Candidate {
   /** The data that the copy would have. */
-  data(view: ClusterView, current: Copy, alive: boolean): BackupOutcome;
+  data(view: ClusterView, current: Copy, alive: boolean): CandidateData;
   /** Narrows the search for a target, and adds the preconditions that only this source has. */
   place(where: PlacementInput): { readonly there: PlacementInput; readonly gates: readonly Gate[] };
   readonly stored: Pick<FailoverAction, 'standby'>;
@@ -54,19 +59,11 @@ export function backupCandidate(input: GuestCase): Candidate {
   };
 }
 
-/** A standby must contain the newest backup, or an unlisted one that is newer than all listed backups. */
 export function standbyCandidate(input: GuestCase, standby: ObservedStandby): Candidate {
-  const { guest, observation, now } = input;
+  const { observation, now } = input;
   const { cluster, node, vmid, source } = standby;
   return {
-    data(view, current, alive) {
-      const unlisted = unlistedBackup(standby, { guest, current, observation });
-      const outcome = backupGate(input, view, current, { alive, unlisted });
-      const chosen = outcome.choice?.chosen?.volid;
-      if (chosen === undefined || archiveOf(chosen) === archiveOf(source)) return outcome;
-      const evidence = `the standby was restored from ${source}, but the backup to use is ${chosen}`;
-      return { choice: outcome.choice, gate: fail('standby', evidence, null) };
-    },
+    data: (view, current, alive) => standbyData(input, standby, { view, current, alive }),
     place(where) {
       const { config } = where;
       // A standby whose backup is gone supplies its own config, which already has the bridges of its node.
@@ -85,6 +82,39 @@ export function standbyCandidate(input: GuestCase, standby: ObservedStandby): Ca
       `start the standby ${guestLabel(standby)} on ${to}, restored from the backup of ${formatAgo(standby.backupAt, now)}, to replace ${original}`,
     ],
   };
+}
+
+/**
+ * A standby must contain the newest backup, an unlisted one that is newer than all listed backups, or a usable one that
+ * is at most `standby.maxLag` older.
+ */
+function standbyData(
+  input: GuestCase,
+  standby: ObservedStandby,
+  { view, current, alive }: { readonly view: ClusterView; readonly current: Copy; readonly alive: boolean },
+): CandidateData {
+  const { guest, observation } = input;
+  const isSource = ({ volid }: BackupView): boolean => archiveOf(volid) === archiveOf(standby.source);
+  const listed = observation.backups.filter(isSource);
+  const own = backupInStandby(standby, { guest, current, observation });
+  const how = { alive, unlisted: listed.length === 0 ? own : null };
+  const best = backupGate(input, view, current, how);
+  const newest = best.choice?.chosen ?? null;
+  if (newest === null || isSource(newest)) return best;
+  const refused = (why: string): CandidateData => ({ choice: best.choice, gate: fail('standby', why, null) });
+  const lagMs = standbyLagMs(standby, newest);
+  const behind = `the standby is ${formatDuration(lagMs)} behind ${newest.volid}`;
+  if (!isLagAccepted(guest, lagMs))
+    return refused(`${behind}, but standby.maxLag is ${formatDuration(guest.standby?.maxLagMs ?? 0)}`);
+  // Only the newest backup's config has been read.
+  const backups = listed.map((b) => (isUninspected(b) ? { ...b, archived: own?.archived ?? null } : b));
+  const older = backupGate({ ...input, observation: { ...observation, backups } }, view, current, how);
+  if (lagMs === 0 || !older.gate.ok || older.choice?.isEarlier === true)
+    return refused(
+      `the standby was restored from ${standby.source}, but the backup to use is ${newest.volid}`,
+    );
+  const evidence = `${older.gate.evidence}; ${behind}, which standby.maxLag accepts`;
+  return { ...older, gate: { ...older.gate, evidence }, newerBackup: newest.volid };
 }
 
 /** Fails for a standby that was created before the inventory changed the bridges for its node. */

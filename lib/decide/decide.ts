@@ -16,6 +16,7 @@ import type { Observation } from '../model/cluster/observation.ts';
 import type { Decision, FailoverAction, Gate } from '../model/decision.ts';
 import { existingReservations } from './target/reservations.ts';
 import { whyPreparationWaits, preparesAhead, whyRestoreWaits } from './target/restore-slots.ts';
+import { withStandby } from './health/grace.ts';
 import { outageFailoverReason } from './health/outages.ts';
 import { hostNetworkHealth, verdictOf, type HostNetworkHealth } from './health/verdict.ts';
 import {
@@ -208,8 +209,28 @@ function decideCurrent(guestCase: GuestCase): Decision {
       'wait',
       `${failureCount(record.failures, guest.failureThreshold)}: ${verdict.reason}`,
     );
-  const grace = graceGate(guestCase);
-  if (grace !== null) return waiting(guestCase, [grace], grace);
+  return decideAfterGrace(guestCase);
+}
+
+/**
+ * The grace period depends on the outcome. Only a failover to a standby gets the standby's shorter one. And a failover
+ * may begin just before the end, but not pass its preflight, which names the `target`.
+ */
+function decideAfterGrace(guestCase: GuestCase): Decision {
+  const { record, target } = guestCase;
+  const mayOverlap = target === undefined;
+  const earliest = graceGate(guestCase, mayOverlap);
+  if (earliest !== null) return waiting(guestCase, [earliest], earliest);
+  const decision = decideDown(guestCase);
+  const { action } = decision;
+  const restores = action !== null && plannedSource(action).restores;
+  const streak = restores && record.streak !== undefined ? withStandby(record.streak, false) : record.streak;
+  const grace = graceGate({ ...guestCase, record: { ...record, streak } }, mayOverlap && action !== null);
+  return grace === null ? decision : waiting(guestCase, [grace], grace);
+}
+
+function decideDown(guestCase: GuestCase): Decision {
+  const { guest, verdict } = guestCase;
   if (guest.mode === 'observe')
     return noActionDecision(
       guestCase,

@@ -227,6 +227,7 @@ function decideWith(input: GuestCase, candidate: Candidate): FailoverOutcome {
       ...(stopped === undefined ? {} : { stopped }),
       ...(ownVmid === undefined ? {} : { ownVmid }),
       ...candidate.stored,
+      ...(backup.newerBackup === undefined ? {} : { newerBackup: backup.newerBackup }),
       takes,
     },
     why: [steps.join(', then '), ...(backup.unseen == null ? [] : [backup.unseen])].join('; '),

@@ -186,6 +186,8 @@ export const FailoverAction = z.object({
   ownVmid: OwnVmid.optional(),
   /** This standby on the target, restored from `volid`, is started instead of a new restore; absent: no standby. */
   standby: z.object({ vmid: z.number().int(), node: z.string(), volid: z.string() }).optional(),
+  /** The standby is behind this backup, which is restored if the standby fails. */
+  newerBackup: z.string().optional(),
   /**
    * A copy with that vmid, kept by an earlier failover. It is started if it was restored from `volid`, and replaced
    * otherwise. Absent: there is none.

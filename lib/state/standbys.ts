@@ -26,12 +26,27 @@ const Refreshed = z.object({
   /** Why there is no standby of that backup; null: there is one. */
   problem: z.string().nullable(),
 });
+
+const StandbyWrites = z.object({
+  /** The start of the day that is counted. */
+  day: z.number(),
+  /** What the refreshes of that day have written. */
+  bytes: z.number(),
+  /** What one refresh writes, as last planned. */
+  refreshBytes: z.number().positive(),
+});
+export type StandbyWrites = z.infer<typeof StandbyWrites>;
+
 const StandbysFile = z.object({
   version: z.literal(1),
   /** The time of the last check for newer backups. */
   lookedAt: z.number().nullable(),
   containers: z.record(z.string(), Refreshed),
   standbys: z.array(StoredStandby),
+  /** By guest: the newest backup, while its refresh is outstanding. */
+  newest: z.record(z.string(), z.object({ volid: z.string(), at: z.number() })).optional(),
+  /** By guest. An earlier version drops this, which restarts the day's count. */
+  writes: z.record(z.string(), StandbyWrites).optional(),
 });
 type StandbysFile = z.infer<typeof StandbysFile>;
 export type StandbyRecord = Omit<StandbysFile, 'version'>;

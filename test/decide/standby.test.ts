@@ -75,7 +75,7 @@ test('a standby is refreshed after each new backup, and a day after a refresh th
     dueForRefresh(
       Object.values(WANTED),
       { containers: last === null ? {} : { dns: { ...last, at: NOW - last.ago } } },
-      new Map([['dns', 'new']]),
+      new Map([['dns', { volid: 'new' }]]),
       NOW,
     );
   const hour = 3_600_000;

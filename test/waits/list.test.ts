@@ -62,6 +62,7 @@ const deadline = (limit: string, ...tests: readonly string[]): Listed => ({
 const WAITS: Readonly<Record<string, Listed>> = {
   'lib/act/backup/backup-queue.ts': poll('three hours', SCENARIOS),
   'lib/act/failover/archive-original.ts': poll('15 min for the backup server’s verification', SCENARIOS),
+  'lib/act/failover/preflight.ts': poll('the last five seconds of a grace period', SCENARIOS),
   'lib/features/phone/act/power-cycle.ts': poll('twelve tries, ten seconds apart', SCENARIOS),
   'lib/features/phone/tell/ntfy.ts': deadline('ten seconds', 'phone/ntfy.test.ts'),
   'lib/features/phone/tell/round-trip.ts': poll('two minutes', 'phone/buttons.test.ts'),

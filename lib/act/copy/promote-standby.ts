@@ -18,7 +18,7 @@ import type { FailoverAction } from '../../model/decision.ts';
 import { parseLineage } from '../../model/copies/lineage.ts';
 import { STANDBY_TAG } from '../../model/copies/standby.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { protectBackup } from '../backup/protect.ts';
+import { protectBackup, removeBackupProtection } from '../backup/protect.ts';
 import { isCopyOfOperation, readCopy, type AttemptCopy } from './restore/restore-once.ts';
 import { copyNotes, copyTags } from './notes.ts';
 import { CancelledError } from '../operation/outcome.ts';
@@ -83,6 +83,27 @@ export async function protectStandbyBackup(
       result: 'skipped',
     };
   }
+}
+
+/**
+ * Selects the newest backup for the restore that replaces a standby with older data. The inventory accepts that loss
+ * only in return for the faster start.
+ */
+export async function switchToNewerBackup(context: OperationContext, action: FailoverAction): Promise<void> {
+  const { op, reporter, signal } = context;
+  // `backupAt` is set last, once the backup has been found, so an interrupted switch is repeated.
+  if (action.newerBackup === undefined || op.data.backupAt !== action.backupAt) return;
+  const warn = (text: string): void =>
+    reporter.report({ kind: 'note', level: 'warn', container: op.container, text });
+  try {
+    await removeBackupProtection(context);
+  } catch (error) {
+    rethrowUnlessStepFailed(error, signal);
+    warn(`${op.data.volid ?? '?'} stays protected: ${messageOf(error)}`);
+    op.data.weProtected = false;
+  }
+  op.data.volid = action.newerBackup;
+  await protectBackup(context, action);
 }
 
 /**

@@ -5,7 +5,7 @@ import type { StepRecord } from '../../model/operation.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import { protectBackup } from '../backup/protect.ts';
 import type { OperationContext } from '../operation/steps.ts';
-import { promoteStandby, protectStandbyBackup } from './promote-standby.ts';
+import { promoteStandby, protectStandbyBackup, switchToNewerBackup } from './promote-standby.ts';
 import type { AttemptCopy } from './restore/restore-once.ts';
 import { restoreCopy } from './restore/restore.ts';
 import { adoptReusableCopy, removeConflictingCopy } from './reusable.ts';
@@ -13,7 +13,7 @@ import { adoptReusableCopy, removeConflictingCopy } from './reusable.ts';
 interface SourceDriver {
   /** Keeps the data from being pruned during the failover. */
   readonly hold: (context: OperationContext, action: FailoverAction) => Promise<StepNote>;
-  /** Frees the copy's vmid. */
+  /** Prepares an attempt, and frees the copy's vmid. */
   readonly makeRoom?: (context: OperationContext, copy: AttemptCopy, action: FailoverAction) => Promise<void>;
   /** Creates the copy, and leaves it stopped. */
   readonly create: (
@@ -27,7 +27,10 @@ interface SourceDriver {
 const DRIVERS: Readonly<Record<CopySource['kind'], SourceDriver>> = {
   backup: {
     hold: protectBackup,
-    makeRoom: removeConflictingCopy,
+    makeRoom: async (context, copy, action) => {
+      await switchToNewerBackup(context, action);
+      await removeConflictingCopy(context, copy, action);
+    },
     create: async (...step) => (await adoptReusableCopy(...step)) ?? restoreCopy(...step),
   },
   standby: {

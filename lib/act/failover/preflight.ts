@@ -1,6 +1,7 @@
 /** Checks, just before an operation changes anything, that it is still needed and still possible. */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { decide } from '../../decide/decide.ts';
+import { graceLeftMs, graceOverlapMs } from '../../decide/health/grace.ts';
 import { withoutOwnCount } from '../../decide/limits.ts';
 import { copyKey, copyName } from '../../decide/copies/names.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
@@ -10,6 +11,7 @@ import { targetLabel, volidInCluster } from '../../decide/copies/clusters-and-vm
 import { vmidOfVolid, archiveOf, storageOf } from '../../model/cluster/volid.ts';
 import { hasBegun, isPastSafeRollback } from '../../model/phase.ts';
 import { BlockedError, FailedError } from '../../util/errors.ts';
+import { waitingFor } from '../../util/waits.ts';
 import { prestartChecks } from '../../observe/checks/check-timeouts.ts';
 import { clusterView } from '../../observe/cluster/view.ts';
 import { busyGuests, reservationsOfOthers } from '../operation/running.ts';
@@ -28,8 +30,27 @@ import { warning, type StepNote } from '../../model/step-note.ts';
  * Repeats the decision on fresh data. Throws CancelledError if the failover is no longer needed, and BlockedError if a
  * gate now fails or the situation has changed since the decision.
  */
-export function preflight(context: OperationContext, action: FailoverAction): Promise<StepNote> {
+export async function preflight(context: OperationContext, action: FailoverAction): Promise<StepNote> {
+  await waitForEndOfGrace(context, action);
   return repeatFailedReads(context, (c) => decideAgain(c, action));
+}
+
+/**
+ * Waits out the last seconds of the grace period, and lets the requests to the failed node time out meanwhile. Their
+ * results are not used here: the decision that follows sends each request again, and checks the age of each timeout.
+ */
+async function waitForEndOfGrace(context: OperationContext, action: FailoverAction): Promise<void> {
+  const { guest, state, runtime, signal, timeouts } = context;
+  const { clock } = runtime;
+  const { streak } = state.read().containers[guest.name] ?? {};
+  const leftMs = graceLeftMs(guest, streak, clock.now());
+  if (action.mode !== 'automatic' || leftMs === 0 || leftMs > graceOverlapMs(streak)) return;
+  startChecksEarly(context, action);
+  if (timeouts !== undefined) prestartChecks(guest, runtime, timeouts);
+  await Promise.all([
+    observeLists(context, action.from.cluster),
+    waitingFor('the end of the grace period', clock.sleep(leftMs, signal)),
+  ]);
 }
 
 async function decideAgain(context: OperationContext, action: FailoverAction): Promise<StepNote> {

@@ -8,6 +8,7 @@ import { internetCanaryNames } from '../../decide/canaries.ts';
 import { externalFailure } from '../../decide/health/external-failure.ts';
 import { updateCounts, isStopReminderDue } from '../../decide/health/counts.ts';
 import { failureKind } from '../../decide/health/grace.ts';
+import { hasRecentStandby } from '../../decide/standby/lag.ts';
 import { updateOutages } from '../../decide/health/outages.ts';
 import { appendRunTime } from '../../decide/health/poll-rate.ts';
 import { hasConnectivity } from '../../decide/health/connectivity.ts';
@@ -22,6 +23,7 @@ import { recordReachability, recordUnreachableStandalone } from '../../decide/no
 import { isUnreachableStandalone } from '../../decide/nodes/unreachable-cluster.ts';
 import { hasViewProblems } from '../../decide/view-problems.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
+import type { Decision } from '../../model/decision.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { emptyGuestState, type State } from '../../model/state/state.ts';
 import { thisProcess } from '../../state/lock/owner.ts';
@@ -85,6 +87,7 @@ export async function applyObservation(
         held: maintenanceGate(at) !== null,
         failing: failureKind(observation, current),
         unproven: unprovenFailureOf(guest, current, record, observation) !== null,
+        hasStandby: hasRecentStandby(guest, current, observation, record),
         runs: s.recentRuns,
       };
       record.starts = updateStartHistory(record, {
@@ -160,6 +163,21 @@ export async function applyObservation(
     });
   }
   return after;
+}
+
+/** A guest that is failed over is down, even if the failover begins before its grace period has ended. */
+export async function markFailoversDown(context: ActContext, decisions: readonly Decision[]): Promise<void> {
+  const { state, runtime } = context;
+  for (const { container: name, kind, verdict } of decisions) {
+    if (kind !== 'failover' || verdict.kind !== 'unhealthy') continue;
+    const before = state.read().containers[name];
+    if (before === undefined || before.down) continue;
+    const { containers } = await state.update((s) => {
+      const record = s.containers[name] ?? before;
+      s.containers[name] = { ...record, down: true, downSince: record.downSince ?? record.firstFailureAt };
+    });
+    reportGuestChanges(context, name, before, containers[name] ?? before, true, runtime.clock.now());
+  }
 }
 
 /** Records what each cluster reports about its nodes: versions, stops, watchdogs, quorum. */

@@ -4,7 +4,7 @@ import type { GuestState } from '../../model/state/state.ts';
 import type { Streak } from '../../model/state/streak.ts';
 import { recordedManualStop, stoppedCopyKey } from './manual-stop.ts';
 import { resetCounts } from '../suspensions.ts';
-import { graceLeftMs, isStable, nextStreak } from './grace.ts';
+import { graceLeftMs, isStable, nextStreak, withStandby } from './grace.ts';
 import { startGraceLeftMs } from './start-times.ts';
 import { countLifetimeMs } from './poll-rate.ts';
 import type { Verdict } from '../../model/decision.ts';
@@ -17,6 +17,8 @@ interface CountContext {
   readonly failing?: Streak['kind'];
   /** The guest runs, and only checks fail that have never passed. */
   readonly unproven?: boolean;
+  /** A standby is recent enough to be started. */
+  readonly hasStandby?: boolean;
   /** The times of the latest runs, excluding this one (epoch ms, see poll-rate.ts). */
   readonly runs?: readonly number[];
 }
@@ -31,7 +33,7 @@ export function updateCounts(
   verdict: Verdict,
   guest: ProtectedGuest,
   now: number,
-  { held = false, failing = 'failing', unproven = false, runs = [] }: CountContext = {},
+  { held = false, failing = 'failing', unproven = false, hasStandby = false, runs = [] }: CountContext = {},
 ): GuestState {
   const previous = verdict.kind === 'unhealthy' ? withoutOtherFailures(record, unproven) : record;
   const lastsMs = countLifetimeMs(guest, runs);
@@ -47,7 +49,7 @@ export function updateCounts(
   if (isConsecutive && now - (previous.countedAt ?? now) < guest.intervalMs / 2) return shown;
   const base = isConsecutive ? shown : resetCounts(shown);
   const kind = verdict.kind === 'healthy' ? 'healthy' : failing;
-  const streak = nextStreak(base, kind, now);
+  const streak = withStandby(nextStreak(base, kind, now), hasStandby);
   return kind === 'healthy'
     ? countSuccess(base, guest, recoveryStreak(previous, streak), now)
     : countFailure(base, guest, unproven ? { ...streak, unproven } : streak, now);

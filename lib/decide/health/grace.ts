@@ -11,10 +11,15 @@ import type { GuestState } from '../../model/state/state.ts';
 import type { Streak } from '../../model/state/streak.ts';
 import { knownOffline } from './verdict.ts';
 
-type GraceSettings = Pick<ProtectedGuest, 'intervalMs' | 'serviceGraceMs' | 'nodeGraceMs' | 'rebootGraceMs'>;
+type GraceSettings = Pick<
+  ProtectedGuest,
+  'intervalMs' | 'serviceGraceMs' | 'nodeGraceMs' | 'rebootGraceMs' | 'standby'
+>;
 
 /** A cluster detects a node failure after about eight seconds, and a poll at that moment takes ten. */
 const DETECTION_LAG_MS = 20_000;
+/** Four seconds for the longest timeout, and one for the start of a process. */
+const GRACE_OVERLAP_MS = 5_000;
 
 /** The streak that a counted run belongs to. A new streak starts when the previous run was of another kind. */
 export function nextStreak(
@@ -55,11 +60,12 @@ export function hasJustStarted(observation: Observation, current: Copy | null): 
  * not recover.
  */
 export function graceLeftMs(
-  { intervalMs, serviceGraceMs, nodeGraceMs, rebootGraceMs }: GraceSettings,
+  { intervalMs, serviceGraceMs, nodeGraceMs, rebootGraceMs, standby }: GraceSettings,
   streak: Streak | undefined,
   now: number,
 ): number {
-  const graceMs = streak?.kind === 'silent' ? nodeGraceMs : serviceGraceMs;
+  const shortMs = streak?.hasStandby === true ? standby?.nodeGraceMs : undefined;
+  const graceMs = streak?.kind === 'silent' ? (shortMs ?? nodeGraceMs) : serviceGraceMs;
   if (graceMs === 0) return 0;
   const until = Math.min(
     (streak?.since ?? now) + graceMs,
@@ -67,6 +73,21 @@ export function graceLeftMs(
   );
   // Runs are a little early or late.
   return Math.max(until - intervalMs / 2 - now, 0);
+}
+
+/** Returns a `silent` streak with `hasStandby` set or removed. */
+export function withStandby(streak: Streak, hasStandby: boolean): Streak {
+  if (streak.kind !== 'silent') return streak;
+  const { hasStandby: _before, ...rest } = streak;
+  return hasStandby ? { ...rest, hasStandby } : rest;
+}
+
+/**
+ * How long (ms) before the end of the grace period a failover may begin. It changes nothing in that time: its process
+ * starts, and the requests to the failed node time out. Its preflight then decides again, after the grace period.
+ */
+export function graceOverlapMs(streak: Streak | undefined): number {
+  return streak?.kind === 'silent' ? GRACE_OVERLAP_MS : 0;
 }
 
 /** Whether the guest has been healthy long enough to count as recovered: half of the time that it must fail. */

@@ -3,7 +3,7 @@ import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.
 import type { Decision } from '../../model/decision.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { State } from '../../model/state/state.ts';
-import { graceLeftMs } from './grace.ts';
+import { graceLeftMs, graceOverlapMs } from './grace.ts';
 
 /**
  * The healthy guests. Null: a problem exists, is being counted or has not ended yet, which requires full runs. Manually
@@ -48,9 +48,11 @@ export function nextUsefulPollMs(
       const guest = guests[name];
       if (guest === undefined) return Infinity;
       if (gates.length === 0) return guest.intervalMs / 2;
-      const leftMs = graceLeftMs(guest, state.containers[name]?.streak, now);
+      const { streak } = state.containers[name] ?? {};
+      const leftMs = graceLeftMs(guest, streak, now);
+      const aheadMs = guest.failover.auto ? graceOverlapMs(streak) : 0;
       // An earlier poll could not raise the count, and the guest would be failed over before the down alert is sent.
-      return leftMs === 0 ? Infinity : Math.max(leftMs, guest.intervalMs / 2);
+      return leftMs === 0 ? Infinity : Math.max(leftMs - aheadMs, guest.intervalMs / 2);
     }),
   );
 }

@@ -2,6 +2,7 @@
  * Finds the standbys that a failover can start instead of restoring a backup, and explains why others are unusable.
  * Pure.
  */
+import { storedKind } from '../../model/cluster/guest-kind.ts';
 import { isSmbiosUuid } from '../../model/cluster/nets.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
@@ -9,7 +10,7 @@ import type { ClusterView, Observation } from '../../model/cluster/observation.t
 import type { Copy } from '../../model/decision.ts';
 import type { ObservedStandby } from '../../model/copies/standby.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
-import { archiveOf, storageOf, vmidOfVolid } from '../../model/cluster/volid.ts';
+import { storageOf, vmidOfVolid } from '../../model/cluster/volid.ts';
 import { macMismatch } from '../backups/identity.ts';
 import { copyName } from '../copies/names.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
@@ -81,15 +82,14 @@ function macsIn(nets: ObservedStandby['nets']): string[] {
 }
 
 /**
- * The backup that a standby was restored from, if no storage lists it any more: it was pruned, or its storage is
- * unreachable. Null: it is listed. The standby is equivalent to that backup, and may have the newest available data.
+ * The backup that a standby was restored from, described by the standby itself. The backup may have been pruned, or its
+ * storage may be unreachable. In this form its data is subject to the same rules as any backup. Null: not read.
  */
-export function unlistedBackup(
+export function backupInStandby(
   standby: ObservedStandby,
   { guest, current, observation }: { guest: ProtectedGuest; current: Copy; observation: Observation },
 ): BackupView | null {
   const { cluster, source, backupAt, nets } = standby;
-  if (observation.backups.some(({ volid }) => archiveOf(volid) === archiveOf(source))) return null;
   const made = detailOf(observation.clusters[cluster], standby);
   const vmid = vmidOfVolid(source);
   if (made === undefined || vmid === null) return null;
@@ -98,6 +98,7 @@ export function unlistedBackup(
     storage: storageOf(source),
     volid: source,
     vmid,
+    ...storedKind(made),
     at: backupAt,
     size: 0,
     notes: '',

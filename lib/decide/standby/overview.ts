@@ -6,12 +6,15 @@ import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import type { ObservedStandby } from '../../model/copies/standby.ts';
 import type { KnownStandby, StandbyRecord } from '../../state/standbys.ts';
-import { formatAgo } from '../../util/units.ts';
+import { formatAgo, formatSpan } from '../../util/units.ts';
+import { isLagAccepted, standbyLagMs } from './lag.ts';
 
 export interface StandbyOverview {
   readonly container: string;
   /** The freshest standby that a failover could start; null: there is none. */
   readonly ready: KnownStandby | null;
+  /** How far `ready` is behind the newest backup, ms; null: unknown. */
+  readonly lagMs: number | null;
   /** The other standbys, mainly those that only an operator may delete. */
   readonly others: readonly KnownStandby[];
   /** Why the guest has no standby, or none from its newest backup, and other notes for operators. */
@@ -62,7 +65,7 @@ function lockText(standby: KnownStandby, lock: string | null | undefined): strin
  */
 export function standbyOverview(
   guests: Readonly<Record<string, Pick<ProtectedGuest, 'name' | 'standby'>>>,
-  { standbys: recorded, containers: refreshed }: StandbyRecord,
+  { standbys: recorded, containers: refreshed, newest }: StandbyRecord,
   states: Readonly<Record<string, Pick<GuestState, 'current'>>>,
   blocker: StandbyBlocker = () => null,
 ): StandbyOverview[] {
@@ -85,12 +88,17 @@ export function standbyOverview(
     const problem = wanted.includes(container)
       ? (refreshed[container]?.problem ?? (waiting.length === 0 ? none(container) : null))
       : 'not configured in the inventory';
+    const backup = newest?.[container];
+    const lagMs = ready === null || backup === undefined ? null : standbyLagMs(ready, backup);
+    const isBehind = lagMs !== null && !isLagAccepted(guests[container] ?? {}, lagMs);
     return {
       container,
       ready,
+      lagMs,
       others: own.filter((standby) => standby !== ready),
       notes: [
         ...(problem === null ? [] : [problem]),
+        ...(isBehind ? [`${formatSpan(lagMs)} behind, so a failover would restore the newest backup`] : []),
         ...waiting.flatMap((standby) => blocker(standby) ?? []),
         ...own.flatMap(({ vmid, node, kept, type }) =>
           kept === null ? [] : [`${guestLabel({ vmid, type })} on ${node} is kept because ${kept}`],

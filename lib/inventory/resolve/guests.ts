@@ -204,11 +204,11 @@ function resolveGuest(
   if (guest.failover.identity === 'same-vmid') requireShell(cluster, layers, 'identity', shared);
   if (guest.failover.restoreVia === 'shell') requireShell(cluster, layers, 'restoreVia', shared);
   warnAboutUnsupportedTargets(guest, shared);
-  const standbySettings = mode === 'protect' ? resolveStandby(guest, layers, shared) : {};
+  const { standby } = mode === 'protect' ? resolveStandby(guest, layers, shared) : {};
+  if (standby === undefined) return guest;
   // A guest with a standby is expected to recover within a minute, so three polls are enough.
-  const usesShortNodeGrace =
-    standbySettings.standby !== undefined && hasShortInterval && get((s) => s.nodeGrace) === undefined;
-  return { ...guest, ...standbySettings, ...(usesShortNodeGrace ? { nodeGraceMs: MINUTE_MS / 3 } : {}) };
+  const usesShortNodeGrace = hasShortInterval && get((s) => s.nodeGrace) === undefined;
+  return { ...guest, standby: usesShortNodeGrace ? { ...standby, nodeGraceMs: MINUTE_MS / 3 } : standby };
 }
 
 function cleanupOf(given: number | 'never' | undefined): Pick<ProtectedGuest, 'cleanupMs'> {

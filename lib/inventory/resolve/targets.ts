@@ -1,7 +1,12 @@
 /** Resolves a guest's `nodes:`, its possible failover targets. */
 import { closestMatch, type YamlPath } from '../problems.ts';
 import type { ParsedFile } from '../read/parsed-file.ts';
-import type { DiskStorages, ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
+import type {
+  DiskStorages,
+  ProtectedGuest,
+  Target,
+  StandbySettings,
+} from '../../model/inventory/inventory.ts';
 import { type SettingsLayer, type GuestResolveContext, defaultsUnknown } from './layers.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import { whyUnsupported } from '../../model/inventory/combinations.ts';
@@ -36,6 +41,19 @@ export function resolveTargets(
   });
 }
 
+/** A guest that only names another node keeps the inherited limits. */
+function standbyLimits(
+  layers: readonly SettingsLayer[],
+): Pick<StandbySettings, 'maxLagMs' | 'maxDailyBytes'> {
+  const given = layers.flatMap(({ settings: { standby } }) => (typeof standby === 'object' ? [standby] : []));
+  const [maxLagMs] = given.flatMap(({ maxLag }) => maxLag ?? []);
+  const [maxDailyBytes] = given.flatMap(({ maxDailyWrites }) => maxDailyWrites ?? []);
+  return {
+    ...(maxLagMs === undefined ? {} : { maxLagMs }),
+    ...(maxDailyBytes === undefined ? {} : { maxDailyBytes }),
+  };
+}
+
 /**
  * Resolves where the guest's standby is kept. An inherited setting applies only to guests that it fits; one that can
  * never fit is reported where it is written.
@@ -68,7 +86,7 @@ export function resolveStandby(
       ? refuse(`cannot be used, because ${unsupported}`, 'write standby: off, or remove failover.identity')
       : {};
   const target = nodes.find((node) => node.cluster === wanted.cluster && node.node === wanted.node);
-  if (target !== undefined) return { standby: { target } };
+  if (target !== undefined) return { standby: { target, ...standbyLimits(layers.slice(at)) } };
   return at === 0 && nodes.length > 0
     ? refuse(
         `${given.node} is not a target node of this guest`,

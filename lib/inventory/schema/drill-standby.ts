@@ -4,6 +4,13 @@ import * as f from './fields.ts';
 
 const TIME_WINDOW = /^(\d\d):(\d\d)-(\d\d):(\d\d)$/;
 
+const SIZE = /^([1-9]\d{0,5}) ?(MiB|GiB|TiB)$/;
+
+const size = f.text(SIZE, 'a size in MiB, GiB or TiB', '200GiB').transform((text) => {
+  const [, amount, unit = ''] = SIZE.exec(text) ?? [];
+  return Number(amount) * 1024 ** (2 + ['MiB', 'GiB', 'TiB'].indexOf(unit));
+});
+
 const drill = f
   .strict({
     every: f
@@ -40,6 +47,19 @@ const standby = f.strict({
       'The node for the standby, one of the guest’s `nodes`. There is no standby while the guest runs on that node.',
     )
     .meta({ written: ['pve2'] }),
+  maxLag: f
+    .duration({ minMs: 0 })
+    .optional()
+    .describe(
+      'How far the standby may be behind the newest backup and still be started. A failover then loses up to this much more data. Default 0s.',
+    )
+    .meta({ written: ['1h'] }),
+  maxDailyWrites: size
+    .optional()
+    .describe(
+      'How much the automatic refreshes of this standby may write in a day. Each one restores the whole guest. Default: 50GiB, or one refresh if that is more.',
+    )
+    .meta({ written: ['200GiB'] }),
 });
 
 export const drillAndStandbyShape = {

@@ -226,7 +226,7 @@ const commonShape = {
     .duration({ minMs: 0, maxMs: 86_400_000 })
     .optional()
     .describe(
-      'How long a node must be unresponsive to count as failed, so that a reboot causes no failover. Ends early if a fence device reports off. Default 2m (20s with a standby) if `interval` is under 1m, otherwise 0s.',
+      'How long a node must be unresponsive to count as failed, so that a reboot causes no failover. Ends early if a fence device reports off. Default 2m (20s with a usable standby) if `interval` is under 1m, otherwise 0s.',
     )
     .meta({ written: ['2m'] }),
   cleanup: z

@@ -109,6 +109,16 @@ export interface RetentionPolicy {
   readonly yearly: number;
 }
 
+export interface StandbySettings {
+  readonly target: Target;
+  /** How far the standby may be behind the newest backup and still be started; undefined: not at all. */
+  readonly maxLagMs?: number | undefined;
+  /** The limit on what automatic refreshes write in a day; undefined: the default. */
+  readonly maxDailyBytes?: number | undefined;
+  /** Replaces the guest's `nodeGraceMs` while a failover would start the standby. */
+  readonly nodeGraceMs?: number | undefined;
+}
+
 export interface ProtectedGuest {
   readonly name: string;
   readonly file: string;
@@ -149,7 +159,7 @@ export interface ProtectedGuest {
   /**
    * Where a stopped copy of the newest backup is kept, so that a failover only has to start it; undefined: nowhere.
    */
-  readonly standby?: { readonly target: Target } | undefined;
+  readonly standby?: StandbySettings | undefined;
   /** Names of the guests that must pass their checks before this one starts; undefined: none. */
   readonly needs?: readonly string[] | undefined;
   /** The node that the guest fails back to; null: the original's node. */

@@ -84,7 +84,14 @@ export const StoredGuest: z.ZodType<ProtectedGuest> = z.object({
     .nullish(),
   needsNetwork: z.boolean().optional(),
   needs: z.array(z.string()).optional(),
-  standby: z.object({ target: Target }).optional(),
+  standby: z
+    .object({
+      target: Target,
+      maxLagMs: z.number().optional(),
+      maxDailyBytes: z.number().optional(),
+      nodeGraceMs: z.number().optional(),
+    })
+    .optional(),
   home: z.string().nullable().default(null),
   macs: z.array(z.string()),
   backup: z.object({

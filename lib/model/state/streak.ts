@@ -8,6 +8,8 @@ export const Streak = z.object({
   kind: z.enum(['healthy', 'failing', 'stopped', 'silent']),
   /** With `failing`: only checks fail that have never passed. */
   unproven: z.literal(true).optional(),
+  /** With `silent`: a standby is recent enough to be started, so its shorter grace period applies. */
+  hasStandby: z.literal(true).optional(),
   /** Epoch ms. */
   since: z.number(),
   /** When the guest began to fail, if that was in a streak of another kind. */

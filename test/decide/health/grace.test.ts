@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { decide } from '../../../lib/decide/decide.ts';
 import { updateCounts } from '../../../lib/decide/health/counts.ts';
 import { emptyGuestState, type GuestState } from '../../../lib/model/state/state.ts';
 import { containerOf, MINUTE, NOW } from '../parts.ts';
@@ -93,6 +94,28 @@ test('the decision during the grace period is to wait, and gives the time left',
   assert.match(early.why, /^grace: pve1 has 35 s left to recover \(nodeGrace\)$/);
   assert.deepEqual(failedGates(early), ['grace']);
   assert.equal(silent(60).decides().kind, 'failover');
+});
+
+test('a failover may begin five seconds before the end, but passes its preflight only afterwards', () => {
+  const preflight = (w: World): string | undefined =>
+    decide({
+      inventory: w.inventory,
+      observation: w.observation,
+      state: w.state,
+      now: w.now,
+      busy: w.busy,
+      pendingCopies: [],
+      target: { cluster: 'home', node: 'pve2' },
+    })[0]?.kind;
+  assert.deepEqual([silent(49).decides().kind, silent(50).decides().kind], ['wait', 'failover']);
+  assert.deepEqual([preflight(silent(54)), preflight(silent(55))], ['wait', 'failover']);
+  // Nothing else comes early, such as the alert about a blocked failover.
+  const blocked = (seconds: number): World => {
+    const w = silent(seconds);
+    w.observation.backups = [];
+    return w;
+  };
+  assert.deepEqual([blocked(54).decides().kind, blocked(55).decides().kind], ['wait', 'blocked']);
 });
 
 test('a node that is read back as off gets no grace period', () => {

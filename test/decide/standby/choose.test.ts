@@ -76,10 +76,7 @@ test('a standby of an older backup than the newest is not used', () => {
     .decides();
   assert.equal(started(decision), undefined);
   assert.equal(decision.action?.volid, 'nas:backup/ct101-5min');
-  assert.match(
-    why(decision),
-    /was restored from .*11_00_00.*, but the backup to use is nas:backup\/ct101-5min/,
-  );
+  assert.match(why(decision), /is 55 min behind nas:backup\/ct101-5min, but standby.maxLag is 0 s/);
 });
 
 test('of two standbys, the one with the newest backup is started', () => {

@@ -271,6 +271,7 @@ export const FINDINGS = {
   'drill-left': ['warn', 'a test copy is left over'],
   'drill-failed': ['warn', 'the last test restore failed'],
   'standby-old': ['warn', 'there is no standby from the newest backup'],
+  'standby-behind': ['warn', 'the standby is often too far behind the newest backup to be started'],
   'standby-touched': ['warn', 'the standby was started manually, and must be deleted manually'],
   'standby-in-pool': ['warn', 'a standby has taken over, but is still in the test pool'],
   'standby-saved': ['note', 'a backup job for all guests includes the standbys'],

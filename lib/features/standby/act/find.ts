@@ -9,7 +9,16 @@ import type { ObservedStandby } from '../../../model/copies/standby.ts';
 import { roleOf } from '../../../model/copies/guest-role.ts';
 import { CONCURRENCY } from '../../../observe/cluster/view.ts';
 import type { PveApi } from '../../../pve/api.ts';
-import { updateStandbys, readStandbys, type KnownStandby } from '../../../state/standbys.ts';
+import {
+  updateStandbys,
+  readStandbys,
+  type KnownStandby,
+  type StandbyRecord,
+} from '../../../state/standbys.ts';
+import { observeGuestsFresh } from '../../../act/operation/observe-fresh.ts';
+import { copiesOf } from '../../../decide/copies/find-copies.ts';
+import { newestBackup } from '../../../decide/standby/lag.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
 
 export interface StandbyScan {
@@ -40,6 +49,23 @@ export async function findStandbys(context: ActContext): Promise<StandbyScan> {
     locked: scans.flatMap(({ locked }) => locked),
     problems: scans.flatMap(({ problems }) => problems),
   };
+}
+
+/** By guest, the backup that a failover would restore now. */
+export async function findNewestBackups(
+  context: ActContext,
+  guests: readonly ProtectedGuest[],
+): Promise<StandbyRecord['newest']> {
+  if (guests.length === 0) return {};
+  const observation = await observeGuestsFresh(context, guests, { services: false });
+  const records = context.state.read().containers;
+  return Object.fromEntries(
+    guests.flatMap((guest) => {
+      const { current } = copiesOf(guest, observation, records[guest.name]);
+      const backup = current === null ? null : newestBackup(guest, current, observation, records[guest.name]);
+      return backup === null ? [] : [[guest.name, backup] as const];
+    }),
+  );
 }
 
 interface ClusterScan {

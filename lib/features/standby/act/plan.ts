@@ -3,6 +3,8 @@ import { volidInCluster } from '../../../decide/copies/clusters-and-vmids.ts';
 import { capacityProblem } from '../../drill/decide/test-copy.ts';
 import { standbyCopyOf } from '../decide/copy.ts';
 import { standbyModification } from '../../../decide/standby/modified.ts';
+import { refreshBytes } from '../../../decide/standby/write-limit.ts';
+import { diskUsedBy } from '../../../model/cluster/guest-lookup.ts';
 import { tagObstacle, type TagObstacle } from '../decide/tags.ts';
 import { UNKNOWN_PRIVILEGES } from '../../../decide/target/guest-issues.ts';
 import { BlockedError, rethrowUnlessRequestFailed, withSubject } from '../../../util/errors.ts';
@@ -12,9 +14,16 @@ import type { BackupView } from '../../../model/cluster/storage.ts';
 import { observeSideCopySource, placeSideCopy, type SideCopyPlacement } from '../../drill/act/side-copy.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
 
+interface StandbyRestore extends SideCopyPlacement {
+  readonly guest: ProtectedGuest;
+  readonly backup: BackupView;
+  /** What the restore writes. */
+  readonly bytes: number;
+}
+
 export interface StandbyPlan {
   /** The restore to perform, or null. */
-  readonly make: (SideCopyPlacement & { readonly guest: ProtectedGuest; readonly backup: BackupView }) | null;
+  readonly make: StandbyRestore | null;
   /** Standbys that are deleted afterwards. */
   readonly old: readonly Pick<Standby, 'cluster' | 'node' | 'vmid' | 'type' | 'operation'>[];
   /** Why the guest should have no standby now; null if it should have one. */
@@ -61,7 +70,8 @@ export async function planStandby(
     roomProblem: (input, to) => capacityProblem(input, to, there.length === 0 ? 2 : 1),
     only: target,
   });
-  return { make: { ...place, guest, backup }, old: own, none: null };
+  const bytes = refreshBytes(backup, config, diskUsedBy(observation.clusters[current.cluster], current));
+  return { make: { ...place, guest, backup, bytes }, old: own, none: null };
 }
 
 async function readTagObstacle({ apis, signal }: ActContext, cluster: string): Promise<TagObstacle | null> {

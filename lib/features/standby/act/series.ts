@@ -20,6 +20,7 @@ import type { ActContext } from '../../../act/operation/context.ts';
 import { NoQuorumError } from '../../../act/operation/steps.ts';
 import { planStandby } from './plan.ts';
 import { refreshStandby } from './refresh.ts';
+import { countRefresh } from './write-limit.ts';
 
 export interface StandbySeriesResult {
   readonly done: readonly { readonly container: string; readonly text: string }[];
@@ -41,8 +42,13 @@ export async function refreshStandbys(
       });
     try {
       const plan = await planStandby(context, guest, standby);
+      if (plan.make !== null && !countRefresh(context, guest, plan.make.bytes)) {
+        recordRefresh(context, name, null, true);
+        return 'the refresh is postponed (standby.maxDailyWrites)';
+      }
       const text = await refreshStandby(context, guest, plan);
       recordRefresh(context, name, plan.none);
+      forgetNewestBackup(context, name);
       return text;
     } catch (error) {
       if (error instanceof ProxwardenError && !(error instanceof StateError))
@@ -115,6 +121,13 @@ function recordRefresh(
     const newest = again ? null : (containers[name]?.newest ?? null);
     return { containers: { ...containers, [name]: { at, newest, problem } } };
   });
+}
+
+/** The standby is up to date. A newer backup in the list is one that a failover would not use. */
+function forgetNewestBackup({ state, runtime }: ActContext, name: string): void {
+  updateStandbys(state.dir, runtime.clock, ({ newest = {} }) => ({
+    newest: Object.fromEntries(Object.entries(newest).filter(([guest]) => guest !== name)),
+  }));
 }
 
 /** Runs the refreshes in sequence, and continues if one fails. Throws unexpected errors, and when the signal aborts. */

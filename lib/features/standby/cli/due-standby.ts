@@ -8,7 +8,10 @@ import {
 } from '../../drill/decide/background-work.ts';
 import { dueForRefresh, hasUnwantedStandbys, withoutModifiedStandbys } from '../decide/due.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
-import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import { refreshHeldUntil } from '../../../decide/standby/write-limit.ts';
+import { SCHEDULED_VARIABLE } from '../act/write-limit.ts';
+import { apiResponds } from '../../../model/cluster/node-online.ts';
+import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
 import type { BackupView } from '../../../model/cluster/storage.ts';
 import { roleInView } from '../../../model/copies/guest-role.ts';
 import { listBackupsViaNodes, nodesWithStorage } from '../../../observe/backups/backups.ts';
@@ -17,7 +20,7 @@ import { directoryFlags } from '../../../cli/directories.ts';
 import type { Session } from '../../../cli/session.ts';
 import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
 
-/** How often to poll for new backups. */
+/** A backup task triggers a poll for new backups. This finds those that arrive otherwise, such as by a sync job. */
 const POLL_INTERVAL_MS = 10 * 60_000;
 
 /** Starts the due refresh, unless other work takes priority. Returns any errors, or null if none is due. */
@@ -33,34 +36,62 @@ export async function startDueStandbyRefresh(session: Session, result: RunResult
   if (wanted.length === 0 && tagged.length === 0) return null;
   const standbyRecord = readStandbys(state.dir);
   const now = runtime.clock.now();
-  if (standbyRecord.lookedAt !== null && Math.abs(now - standbyRecord.lookedAt) < POLL_INTERVAL_MS)
-    return null;
   const snapshot = { ...result, running: allRunningOperations(session) };
   if (whyBackgroundWorkWaits(snapshot) !== null) return null;
+  const { lookedAt, writes } = standbyRecord;
+  const isHeld = (guest: ProtectedGuest, at: number): boolean =>
+    refreshHeldUntil(guest, writes?.[guest.name], at) !== null;
+  const places = wanted.flatMap(({ name }) => result.state.containers[name]?.current ?? []);
+  const isPollDue =
+    lookedAt === null ||
+    Math.abs(now - lookedAt) >= POLL_INTERVAL_MS ||
+    wanted.some((guest) => isHeld(guest, lookedAt) && !isHeld(guest, now)) ||
+    (await hasBackupTask(session, result, places, lookedAt));
+  if (!isPollDue) return null;
+  // `lookedAt` stays, so that the first run after the backup finds its task. A job for all guests also fails if a
+  // standby is deleted before its turn.
+  const standbyPlaces = [
+    ...wanted.flatMap(({ standby }) => standby?.target ?? []),
+    ...standbyRecord.standbys,
+  ];
+  if (await hasBackupTask(session, result, [...places, ...standbyPlaces], 'running')) return null;
+  // A guest on its standby's node gets no standby, so its backups need no refresh once the old one is gone.
+  const hasNothingToRefresh = (name: string, { cluster, node }: Target): boolean => {
+    const current = result.state.containers[name]?.current;
+    const isThere = current?.cluster === cluster && current.node === node;
+    return isThere && standbyRecord.standbys.every(({ container }) => container !== name);
+  };
   const ready = wanted.filter(
     ({ name, standby }) =>
       isHealthyAndIdle(snapshot, name) &&
       standby !== undefined &&
-      whyNodeCannotRestore(snapshot, standby.target) === null,
+      whyNodeCannotRestore(snapshot, standby.target) === null &&
+      !hasNothingToRefresh(name, standby.target),
   );
   const newest = await newestBackups(session, result, ready);
   const refreshed = withoutModifiedStandbys(standbyRecord, result.observation, result.state.containers);
-  const due = dueForRefresh(ready, { containers: refreshed }, newest, now);
+  const outdated = dueForRefresh(ready, { containers: refreshed }, newest, now);
+  const due = ready
+    .filter((guest) => outdated.includes(guest.name) && !isHeld(guest, now))
+    .map((g) => g.name);
   const needsCleanup = hasUnwantedStandbys(inventory.guests, standbyRecord, tagged);
-  const shouldStart = (due.length > 0 || needsCleanup) && !(await isBackingUp(session, result));
-  updateStandbys(state.dir, runtime.clock, ({ containers }) => ({
+  updateStandbys(state.dir, runtime.clock, (before) => ({
     lookedAt: now,
-    ...(shouldStart ? { containers: { ...containers, ...Object.fromEntries(due.map(startedEntry)) } } : {}),
+    containers: { ...before.containers, ...Object.fromEntries(due.map(startedEntry)) },
+    newest: {
+      ...before.newest,
+      ...Object.fromEntries([...newest].filter(([name]) => outdated.includes(name))),
+    },
   }));
-  if (!shouldStart) return null;
+  if (due.length === 0 && !needsCleanup) return null;
   function startedEntry(name: string) {
     const problem = 'its refresh has started but not finished';
-    return [name, { at: now, newest: newest.get(name) ?? null, problem }] as const;
+    return [name, { at: now, newest: newest.get(name)?.volid ?? null, problem }] as const;
   }
   try {
     await runtime.detach(
       ['standby', 'refresh', ...(needsCleanup ? [] : due), ...directoryFlags(args, invocation)],
-      {},
+      { [SCHEDULED_VARIABLE]: '1' },
     );
     return [];
   } catch (error) {
@@ -68,14 +99,14 @@ export async function startDueStandbyRefresh(session: Session, result: RunResult
   }
 }
 
-/** By guest, the volid of its current copy's newest backup. Each storage is listed once. */
+/** By guest, its current copy's newest backup. Each storage is listed once. */
 async function newestBackups(
   { apis, signal }: Session,
   { observation, state }: RunResult,
   wanted: readonly ProtectedGuest[],
-): Promise<Map<string, string>> {
+): Promise<Map<string, Pick<BackupView, 'volid' | 'at'>>> {
   const lists = new Map<string, Promise<readonly BackupView[]>>();
-  const newest = new Map<string, string>();
+  const newest = new Map<string, Pick<BackupView, 'volid' | 'at'>>();
   for (const guest of wanted) {
     const current = state.containers[guest.name]?.current ?? null;
     const view = observation.clusters[current?.cluster ?? ''];
@@ -102,27 +133,32 @@ async function newestBackups(
       .flat()
       .filter(({ vmid, unfinished }) => vmid === current.vmid && unfinished === null);
     const [first] = guestBackups.toSorted((a, b) => b.at - a.at);
-    if (first !== undefined) newest.set(guest.name, first.volid);
+    if (first !== undefined) newest.set(guest.name, { volid: first.volid, at: first.at });
   }
   return newest;
 }
 
-/**
- * Whether a backup job is running. A job for all guests fails if a guest is deleted before its turn, so the job takes
- * priority.
- */
-async function isBackingUp({ apis, signal }: Session, { observation }: RunResult): Promise<boolean> {
-  const running = await Promise.all(
-    Object.values(observation.clusters).flatMap(({ cluster, nodes }) =>
-      nodes.map(async ({ name }) => {
-        try {
-          return (await apis.get(cluster)?.runningTasks(name, 'vzdump', { signal })) ?? [];
-        } catch (error) {
-          rethrowUnlessRequestFailed(error, signal);
-          return [];
-        }
-      }),
-    ),
+/** Whether one of these nodes is running a backup, or has started one since that time. */
+async function hasBackupTask(
+  { apis, signal }: Session,
+  { observation }: RunResult,
+  places: readonly Target[],
+  since: number | 'running',
+): Promise<boolean> {
+  const distinct = new Map(places.map((place) => [`${place.cluster}/${place.node}`, place]));
+  const found = await Promise.all(
+    [...distinct.values()].map(async ({ cluster, node }) => {
+      const api = apis.get(cluster);
+      if (api === undefined || !apiResponds(observation.clusters[cluster], node)) return [];
+      try {
+        return await (since === 'running'
+          ? api.runningTasks(node, 'vzdump', { signal })
+          : api.tasks(node, { since, type: 'vzdump' }, { signal }));
+      } catch (error) {
+        rethrowUnlessRequestFailed(error, signal);
+        return [];
+      }
+    }),
   );
-  return running.some((tasks) => tasks.length > 0);
+  return found.some((tasks) => tasks.length > 0);
 }

@@ -1,6 +1,6 @@
 /** `proxwarden standby`: lists, refreshes and drops standbys. */
 import { cleanUpInterruptedRefreshes } from '../act/cleanup.ts';
-import { findStandbys } from '../act/find.ts';
+import { findNewestBackups, findStandbys } from '../act/find.ts';
 import { planStandby } from '../act/plan.ts';
 import { removeStandbys, refreshStandbys, type StandbySeriesResult } from '../act/series.ts';
 import type { Invocation } from '../../../cli/command.ts';
@@ -13,7 +13,7 @@ import { guestLabel, guestCommand } from '../../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import { readStandbys } from '../../../state/standbys.ts';
 import { toJson } from '../../../tell/formats/json.ts';
-import { standbyTable } from '../tell/standby-table.ts';
+import { standbyTable, writeLimitText } from '../tell/standby-table.ts';
 import { formatAgo } from '../../../util/units.ts';
 import type { CommonArgs } from '../../../cli/directories.ts';
 
@@ -43,10 +43,15 @@ async function list(session: Session, names: ReadonlySet<string>): Promise<ExitC
   const { inventory, state, runtime, invocation, args } = session;
   const { io } = invocation;
   const { locked, problems } = await findStandbys(session);
+  const guests = Object.values(inventory.guests).filter(
+    ({ name, standby }) => standby !== undefined && (names.size === 0 || names.has(name)),
+  );
+  const newest = await findNewestBackups(session, guests);
   await session.reporter.end();
+  const record = readStandbys(state.dir);
   const rows = standbyOverview(
     inventory.guests,
-    readStandbys(state.dir),
+    { ...record, newest },
     state.read().containers,
     blockerFromLocks(locked),
   ).filter(({ container }) => names.size === 0 || names.has(container));
@@ -56,7 +61,12 @@ async function list(session: Session, names: ReadonlySet<string>): Promise<ExitC
       io,
       "no guest has a standby; to create one, add standby: { node: NODE } to a guest's inventory entry",
     );
-  else io.out(standbyTable(rows, runtime.clock.now(), io.columns));
+  else {
+    const now = runtime.clock.now();
+    io.out(standbyTable(rows, now, io.columns));
+    for (const text of guests.flatMap((g) => writeLimitText(g, record.writes?.[g.name], now) ?? []))
+      printOut(io, text);
+  }
   printWarnings(io, problems);
   return problems.length > 0 ? EXIT.inconclusive : EXIT.ok;
 }

@@ -13,11 +13,11 @@ export function dueForRefresh(
   guests: readonly Pick<ProtectedGuest, 'name' | 'standby'>[],
   { containers: refreshed }: Pick<StandbyRecord, 'containers'>,
   /** By name: the newest backup of the guest's current copy. */
-  newest: ReadonlyMap<string, string>,
+  newest: ReadonlyMap<string, { readonly volid: string }>,
   now: number,
 ): string[] {
   return guests.flatMap(({ name, standby }) => {
-    const backup = newest.get(name);
+    const backup = newest.get(name)?.volid;
     if (standby === undefined || backup === undefined) return [];
     const last = refreshed[name];
     const isDone = last?.newest === backup && (last.problem === null || Math.abs(now - last.at) < DAY_MS);

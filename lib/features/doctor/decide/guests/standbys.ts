@@ -6,7 +6,9 @@ import { guestLabel, isTask } from '../../../../model/cluster/guest-kind.ts';
 import { standbyVmids } from '../../../../model/copies/standby.ts';
 import { DRILL_POOL, leavePoolCommand } from '../../../../model/cluster/roles.ts';
 import { listed } from '../../../../util/text.ts';
-import { formatAgo } from '../../../../util/units.ts';
+import { formatAgo, formatDuration, formatSize } from '../../../../util/units.ts';
+import { isLagAccepted, standbyLagMs } from '../../../../decide/standby/lag.ts';
+import { standbyOutlook } from './standby-outlook.ts';
 import { destroyStandbyCommand } from '../../../../decide/standby/modified.ts';
 import { blockerFromObservation, standbyOverview } from '../../../../decide/standby/overview.ts';
 import { tagObstacle } from '../../../standby/decide/tags.ts';
@@ -28,6 +30,7 @@ export function checkStandbys(context: DoctorContext): DoctorFinding[] {
   return context.clusters.flatMap((cluster) => [
     ...checkStandbyPrivileges(cluster),
     ...checkFreshness(cluster, context),
+    ...checkOutlook(cluster, context),
     ...checkPoolMembership(cluster),
     ...checkNeedlessBackups(cluster),
     ...suggestStandbys(cluster, context),
@@ -101,7 +104,8 @@ function checkFreshness(
   if (standbys === undefined) return [];
   const barred = blockerFromObservation(facts.observation.clusters, { saved: false });
   const rows = standbyOverview(inventory.guests, standbys, facts.state.containers, barred);
-  return containers.flatMap(({ guest: { name, standby }, at, choice }) => {
+  return containers.flatMap(({ guest, at, choice }) => {
+    const { name, standby } = guest;
     const row = rows.find((overview) => overview.container === name);
     if (row === undefined) return [];
     const about: Subject = { cluster, kind: 'container', name };
@@ -112,12 +116,18 @@ function checkFreshness(
       return other.kept === null || isGone ? [] : [{ ...other, status: there?.status }];
     });
     const newest = choice?.chosen ?? null;
-    const isLate =
-      newest !== null && now - newest.at > FRESH_MS && (row.ready?.backupAt ?? -Infinity) < newest.at;
+    const lagMs = row.ready === null ? Infinity : standbyLagMs(row.ready, newest);
+    const isUsed = isLagAccepted(guest, lagMs);
+    const isLate = newest !== null && !isUsed && now - newest.at > FRESH_MS;
+    const isRefreshing = (facts.journals ?? []).some(
+      (op) =>
+        op.kind === 'standby' && op.container === name && op.status === 'running' && op.data.left !== true,
+    );
+    const problem = isRefreshing ? null : standbys.containers[name]?.problem;
     const [unusable = null] = row.others.flatMap((other) =>
       other.kept === null ? (barred(other) ?? []) : [],
     );
-    const why = standbys.containers[name]?.problem ?? (row.ready === null ? unusable : null);
+    const why = problem ?? (row.ready === null ? unusable : null);
     // This is normal after a failover to the standby. A new standby is created once the guest has left that node.
     const runsThere =
       standby !== undefined && at?.cluster === standby.target.cluster && at.node === standby.target.node;
@@ -136,7 +146,7 @@ function checkFreshness(
             finding(
               'standby-old',
               about,
-              `${row.ready === null ? 'the guest has no standby' : `the standby is from a backup made ${formatAgo(row.ready.backupAt, now)}`}, so a failover would restore the newest backup${why === null ? '' : `: ${why}`}`,
+              `${row.ready === null ? 'the guest has no standby' : `the standby is from a backup made ${formatAgo(row.ready.backupAt, now)}`}, ${isUsed ? 'and is not being refreshed' : 'so a failover would restore the newest backup'}${why === null ? '' : `: ${why}`}`,
               'ProxWarden refreshes the standby automatically when the guest is healthy, the standby’s node responds and no failover is pending; to refresh it now, run:',
               [`proxwarden standby refresh ${name}`],
             ),
@@ -144,6 +154,43 @@ function checkFreshness(
         : []),
     ];
   });
+}
+
+/** Backups may be too frequent for a standby to keep up, so that a failover rarely uses it. */
+function checkOutlook(cluster: ClusterContext, { facts }: DoctorContext): DoctorFinding[] {
+  const wanted = guestsWithStandby(cluster);
+  if (wanted.length === 0) return [];
+  const times = createEstimator(facts.journals ?? []);
+  return wanted.flatMap(({ guest, at }) => {
+    const outlook = at === null ? null : standbyOutlook(guest, at, facts, times);
+    if (outlook === null || outlook.isDependable) return [];
+    const { backupGapMs, refreshGapMs, isLimited, bytes, worstLagMs, usableShare } = outlook;
+    const size = formatSize(bytes);
+    const cause = !isLimited
+      ? 'and the standby is behind until its refresh has ended'
+      : refreshGapMs === Infinity
+        ? `but standby.maxDailyWrites allows no refresh of ${size}`
+        : `but standby.maxDailyWrites allows a refresh of ${size} only every ${formatRoughDuration(refreshGapMs)}`;
+    const fixes = [
+      ...(worstLagMs < guest.backup.maxAgeMs
+        ? [`set standby.maxLag: ${Math.ceil(worstLagMs / 60_000)}m to accept that much more data loss`]
+        : []),
+      ...(isLimited ? ['raise standby.maxDailyWrites'] : []),
+    ];
+    return [
+      finding(
+        'standby-behind',
+        { cluster: cluster.name, kind: 'container', name: guest.name },
+        `a failover would use the standby only about ${percent(usableShare)} of the time: backups run every ${formatDuration(backupGapMs)}, ${cause}`,
+        [...fixes, 'set standby: off'].join(', or '),
+      ),
+    ];
+  });
+}
+
+/** Rounded down to 5%, as far as the estimate can be trusted. */
+function percent(share: number): string {
+  return `${Math.floor(share * 20) * 5}%`;
 }
 
 /** A job over all guests spends the time and space of an extra backup on each standby. */

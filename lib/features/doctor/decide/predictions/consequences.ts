@@ -13,6 +13,7 @@ import { withRecoveryTimes, type RecoveryTime } from './recovery-time.ts';
 import type { DoctorFacts } from '../facts.ts';
 import { withDataLoss } from './data-loss.ts';
 import { predictNodeFailure } from './node-failure.ts';
+import { withStandbys, type StandbyPrediction } from '../guests/standby-outlook.ts';
 import { qdeviceFix } from '../cluster/qdevice.ts';
 import {
   offlineNodes,
@@ -82,6 +83,8 @@ export interface Consequence {
    * scheduled.
    */
   readonly worstLossMs?: number;
+  /** Absent: the guest should have no standby, it does not recover, or the event is not a node failure. */
+  readonly standby?: StandbyPrediction;
 }
 
 const UNLIMITED = 100_000;
@@ -158,7 +161,11 @@ export function predictConsequences(
         ),
       );
   }
-  return withDataLoss(inventory, facts, withRecoveryTimes(inventory, facts, found));
+  return withDataLoss(
+    inventory,
+    facts,
+    withRecoveryTimes(inventory, facts, withStandbys(inventory, facts, found)),
+  );
 }
 
 /** The consequences as they would be without operators' suspensions. `found`: the consequences with them. */

@@ -37,6 +37,8 @@ export function withDataLoss(
     const storages = survivingStorages(inventory, facts, guest, from);
     const gap = longestBackupInterval(facts.clusters[from.cluster]?.jobs ?? [], from.vmid, storages);
     // If a job has failed or is late, the current gap may already be longer.
-    return gap === null ? consequence : { ...consequence, worstLossMs: Math.max(gap, facts.at - backupAt) };
+    if (gap === null) return consequence;
+    const acceptedMs = Math.min(gap + (guest.standby?.maxLagMs ?? 0), guest.backup.maxAgeMs);
+    return { ...consequence, worstLossMs: Math.max(gap, acceptedMs, facts.at - backupAt) };
   });
 }

@@ -41,8 +41,9 @@ export function withRecoveryTimes(
     const guest = inventory.guests[consequence.container];
     if (consequence.event !== 'node-dies' || consequence.action === null || guest === undefined) continue;
     const { target, from, takes, volid } = consequence.action;
+    const usesStandby = consequence.standby?.isUsed === true && consequence.standby.isDependable;
     const estimate = times.wayBack(
-      consequence.action,
+      usesStandby ? consequence.action : { ...consequence.action, standby: undefined },
       sizes.get(volid ?? '') ?? null,
       hasOnlyStatusCheck(guest),
     );
@@ -55,7 +56,7 @@ export function withRecoveryTimes(
       ...orderOf(consequence),
       manual,
       alone: consequence.twoCopies,
-      noticedMs: manual ? 0 : detectionMs(guest, everyMs),
+      noticedMs: manual ? 0 : detectionMs(guest, everyMs, usesStandby),
       everyMs,
       target: `${target.cluster}/${target.node}`,
       storage: `${from.cluster}/${takes?.backups ?? ''}`,
@@ -82,6 +83,8 @@ export function withRecoveryTimes(
 }
 
 /** The time to detect a node failure: the next poll comes within one interval, followed by the node's grace period. */
-function detectionMs({ failureThreshold, nodeGraceMs }: ProtectedGuest, everyMs: number): number {
+function detectionMs(guest: ProtectedGuest, everyMs: number, usesStandby: boolean): number {
+  const { failureThreshold, standby } = guest;
+  const nodeGraceMs = (usesStandby ? standby?.nodeGraceMs : undefined) ?? guest.nodeGraceMs;
   return Math.max(failureThreshold * everyMs, everyMs + nodeGraceMs);
 }

@@ -27,6 +27,7 @@ export interface AuditedGuest {
    * backup is scheduled.
    */
   readonly worstLossMs: number | null;
+  readonly standby?: Consequence['standby'];
   /** Why the guest does not recover automatically; null: it does. */
   readonly why: string | null;
   readonly commands: readonly string[];
@@ -148,6 +149,7 @@ function audited(consequence: Consequence, now: number): AuditedGuest {
     back,
     lostMs: action?.backupAt == null ? null : Math.max(now - action.backupAt, 0),
     worstLossMs: consequence.worstLossMs ?? null,
+    ...(consequence.standby === undefined ? {} : { standby: consequence.standby }),
     why: outcome === 'automatic' ? null : blockReason(consequence),
     commands,
     remedy: isBack ? null : remedy(consequence),

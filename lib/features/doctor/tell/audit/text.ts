@@ -19,6 +19,7 @@ import {
   withGuests,
   worstText,
 } from './phrases.ts';
+import { standbyTexts } from './standbys.ts';
 
 const INDENT = '  ';
 
@@ -53,6 +54,7 @@ export function auditText(
         : table(AUDIT_COLUMNS, rows, columns - INDENT.length)
             .split('\n')
             .map((line) => `${INDENT}${line}`)),
+      ...standbyTexts(node).flatMap((text) => wrapHanging(text, columns, INDENT)),
       ...(others === null ? [] : wrapHanging(others, columns, INDENT)),
     ].join('\n');
   });
@@ -99,6 +101,7 @@ export function auditMarkdown(audit: readonly NodeAudit[], steps: Steps = [], ri
             ...commands.map(code),
           ].join(' '),
         ),
+        ...standbyTexts(node).map(escapeMarkdown),
         ...(others === null ? [] : [others]),
       ];
       return [

@@ -1,0 +1,12 @@
+cluster: home
+api: $three-nodes
+canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
+nodes: $plugs
+defaults: $automatic
+containers:
+  web:
+    vmid: 101
+    nodes: [pve2, pve3]
+    interval: 10s
+    standby: { node: pve3, maxLag: 30m }
+    checks: [http: 'http://10.0.0.101/']

@@ -1,0 +1,9 @@
+- cron 2
+- back up 101 on nas
+- run standby
+- run audit
+- expect said /web. the standby is 21 min behind the newest backup, and would be started/
+- kill pve1
+- cron --for 55s --every 10s
+- expect running web on pve3
+- expect 1 calls of /^POST \/nodes\/\w+\/lxc /

@@ -1,0 +1,24 @@
+- cron 2
+- expect 1 calls of /^POST \/nodes\/pve3\/lxc /
+- run audit
+- expect said /web. the standby is up to date now, but often too old/
+- wait 4m
+- cron
+- wait 4m
+- cron
+- wait 4m
+- cron
+- run standby
+- expect said /no automatic refresh before/
+- expect finding standby-behind
+- run standby refresh web
+- wait 5m
+- run audit
+- expect said /web. the standby is 5 min behind the newest backup, and would not be used/
+- cron
+- kill pve1
+- cron 2 --for 55s --every 10s
+- expect plug pve1 on
+- cron --for 55s --every 10s
+- expect running web on pve2
+- expect restored BACKUP(101,1)
