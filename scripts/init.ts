@@ -1,10 +1,11 @@
 import { defineCommand } from '../lib/cli/command.ts';
 import { commonFlags } from '../lib/cli/arguments/options.ts';
+import { peerFlags } from '../lib/features/setup/cli/peer-flags.ts';
 import { runInit } from '../lib/features/setup/cli/init.ts';
 
 export const init = defineCommand({
   flags: (y) =>
-    commonFlags(y)
+    peerFlags(commonFlags(y))
       .option('endpoint', {
         type: 'string',
         array: true,
@@ -97,9 +98,9 @@ export const init = defineCommand({
         describe: 'only install the boot hold through the root shell, or print the command for it',
       })
       .option('pair', {
-        choices: ['automatic', 'manual'] as const,
+        choices: ['automatic', 'manual', 'mutual'] as const,
         describe:
-          'only set up a pair of stand-alone nodes. automatic needs plugs, delays each boot by 120 s, and accepts the risk unseen-power-on. manual turns onboot off',
+          'only set up a pair of stand-alone nodes. automatic needs plugs, delays each boot by 120 s, and accepts the risk unseen-power-on. manual turns onboot off. mutual does too, except for routers and name servers, and runs ProxWarden on both nodes',
       })
       .option('print', {
         type: 'boolean',

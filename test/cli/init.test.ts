@@ -4,7 +4,8 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Prompter } from '../../lib/cli/terminal/prompt.ts';
-import { init, type InitResult } from '../../lib/features/setup/cli/init/init.ts';
+import { init } from '../../lib/features/setup/cli/init/init.ts';
+import type { InitResult } from '../../lib/features/setup/cli/init/types.ts';
 import type { InitFlags } from '../../lib/features/setup/cli/init/types.ts';
 import { FailedError, InputError, PveError } from '../../lib/util/errors.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
@@ -204,7 +205,7 @@ test('sets up a stand-alone node on 9.x, and prompts for one of several backup s
     containers: world.containers.filter(({ node }) => node === 'pve1'),
   }));
   const dir = tempFolder(t);
-  const asker = person('tape', 'usb');
+  const asker = person('', 'tape', 'usb');
   const { told } = await run(dir, { endpoint: [endpoint('pve1')], fingerprint: pins['pve1'] }, asker);
   assert.match(told, /Unknown storage\. Enter one of nas, usb\./);
   const inventory = loadInventory(dir, { env: {} });

@@ -18,8 +18,7 @@ const SHAPES: readonly (Partial<Topology> & { pve?: 8; warnings?: string[] })[] 
   { pbs: true },
   { nodes: 2, warnings: ['quorum-fragile'] },
   { nodes: 2, qdevice: true },
-  // Each node's job writes to its own storage, and init lists only that one in backup.storage.
-  { nodes: 2, standalone: true, warnings: ['backup-job-of-copy'] },
+  { nodes: 2, standalone: true },
 ];
 
 describe('init against the lab', { skip: process.platform !== 'linux' && 'only Linux has 127/8' }, () => {

@@ -6,7 +6,9 @@ import { counted, shellWord } from '../../../util/text.ts';
 import type { Io, Invocation } from '../../../cli/command.ts';
 import { toJson } from '../../../tell/formats/json.ts';
 import { init } from './init/init.ts';
-import { offerPairSetup, setUpPair, type PairMode } from './init/pair.ts';
+import { tellOtherNode } from './init/mutual.ts';
+import { offerPairSetup, setUpPair } from './init/pair.ts';
+import type { InitContext, InitFlags } from './init/types.ts';
 import { installBootHold } from './init/boot-hold.ts';
 import {
   selectCluster,
@@ -23,48 +25,42 @@ import { inventoryDir, type CommonArgs } from '../../../cli/directories.ts';
 import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
 import { shellQuote } from '../../../system/sh.ts';
 
-interface InitArgs extends CommonArgs {
-  readonly endpoint: readonly string[];
-  readonly token: string | undefined;
-  readonly passwordFile: string | undefined;
-  readonly tokenFile: string | undefined;
-  readonly fingerprint: string | undefined;
-  readonly ca: string | undefined;
-  readonly systemRoots: boolean;
-  readonly cluster: string | undefined;
-  readonly backupStorage: string | undefined;
-  readonly restoreStorage: string | undefined;
+interface InitArgs extends Omit<CommonArgs, 'dryRun'>, Omit<InitFlags, 'ports'> {
   readonly ports: string | undefined;
-  readonly skipPorts: boolean;
   readonly output: string | undefined;
-  readonly yes: boolean;
-  readonly auto: boolean;
   readonly rights: boolean;
   readonly bootHold: boolean;
-  readonly pair: PairMode | undefined;
   readonly print: boolean;
-  readonly dryRun: boolean;
 }
 
 export async function runInit(args: InitArgs, invocation: Invocation, commands: Commands): Promise<ExitCode> {
   const { io, cwd } = invocation;
   const asker = prompterFor(invocation);
   const { dir, stateDir } = initDirectories(args, invocation);
-  const context = {
+  const context: InitContext = {
     flags: { ...args, ports: portsOf(args.ports) },
     dir,
     stateDir,
     invocation,
     asker,
     log: (text: string) => printErr(io, text),
+    rootPasswords: new Map(),
   };
-  if (args.pair !== undefined) {
+  const tellPeer = async (): Promise<void> => {
+    if (!args.json && !args.dryRun) await tellOtherNode(context);
+  };
+  if (args.peer !== undefined && (args.rights || args.bootHold || args.print || args.pair === 'automatic'))
+    throw new InputError(
+      '--rights, --boot-hold, --print and --pair automatic are later steps: run them without --peer',
+    );
+  if (args.pair !== undefined && args.peer === undefined) {
     if (args.rights || args.bootHold || args.print || args.endpoint.length > 0)
       throw new InputError(
         '--pair is a separate step: run it without --endpoint, --rights, --boot-hold and --print',
       );
     await setUpPair(args.pair, context);
     if (args.json) io.out(toJson({ pair: args.pair }));
+    await tellPeer();
     return EXIT.ok;
   }
   if (args.bootHold) {
@@ -83,15 +79,17 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
     tellDone(io, await updateClusterPrivileges(context));
     return EXIT.ok;
   }
-  const existing = args.auto && args.endpoint.length === 0 ? existingInventory(context) : null;
+  const existing =
+    args.auto && args.endpoint.length === 0 && args.peer === undefined ? existingInventory(context) : null;
   if (existing !== null) {
     tellDone(io, await enableAutoFailover(existing, context));
+    await tellPeer();
     return EXIT.ok;
   }
   const result = await init(context);
   if (!args.dryRun) writeSchemaFile(context);
-  const near = relative(cwd, result.file);
-  const file = near.startsWith('..') ? result.file : near;
+  const shown = (path: string): string => (relative(cwd, path).startsWith('..') ? path : relative(cwd, path));
+  const file = shown(result.file);
   const where = inventoryDir({}, invocation) === dir ? '' : ` --inventory ${shellWord(dirname(file))}`;
   // A caller that passes everything as flags is a script, and must not be prompted.
   const isScript =
@@ -101,10 +99,21 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
   const hasWork = result.isNew || result.draft.containers.some(({ mode }) => mode !== 'off');
   const goesOn = hasWork && !args.json && !args.dryRun && (args.yes || (asker !== null && !isScript));
   if (args.json) io.out(initJson(result, args.dryRun));
-  else if (args.dryRun) io.out(result.text.trimEnd());
+  else if (args.dryRun)
+    io.out(
+      [result, result.peer ?? []]
+        .flat()
+        .map(({ text }) => text)
+        .join('---\n')
+        .trimEnd(),
+    );
   else printOut(io, initSummary(result, file, where, !goesOn));
   if (!goesOn && !args.dryRun && result.draft.standalone) await offerPairSetup({ ...context, asker: null });
-  if (!goesOn) return EXIT.ok;
+  if (!goesOn) {
+    if (!args.dryRun) for (const text of result.advice ?? []) printErr(io, text);
+    await tellPeer();
+    return EXIT.ok;
+  }
   const { runGuidedSetup, protectAddedGuests } = await import('./init/guided-setup.ts');
   // If no directory was given, `install` determines the owner of the state automatically.
   const named = (args.output ?? args.inventory) === undefined ? [] : ['--inventory', dir];
@@ -123,10 +132,12 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
     isLab: practises,
   });
   printOut(io, ['', ...lines].join('\n'));
-  if (result.reviews > 0)
-    printOut(io, `Check ${counted(result.reviews, 'comment')} marked REVIEW in ${file}.`);
+  for (const { reviews, file: path } of [result, result.peer ?? []].flat())
+    if (reviews > 0) printOut(io, `Check ${counted(reviews, 'comment')} marked REVIEW in ${shown(path)}.`);
+  for (const text of result.advice ?? []) printOut(io, text);
   if (practises && where !== '')
     io.out(`To use this inventory in all commands, run:\n  export PROXWARDEN_INVENTORY=${shellQuote(dir)}`);
+  await tellPeer();
   return code;
 }
 

@@ -41,7 +41,7 @@ function jobLines(
     guests: change.params['all'] === undefined ? names : all,
     storage: `${storage}, ${free === null ? 'free space not verified' : `${formatSize(free)} free`}`,
     keeps: keep === null ? unpruned : retentionText(keep),
-    estimate: `up to ${sizeText(perRun)} ${growth}`,
+    ...(guests.length === 0 ? {} : { estimate: `up to ${sizeText(perRun)} ${growth}` }),
   };
   return [
     ...Object.entries(rows).map(([label, text]) => `  ${label.padEnd(10)}${text}`),
@@ -84,7 +84,7 @@ function leftOutLines(
   const start = `${guest.name} gets no backup job`;
   const disks = passthroughDisks(guest.vmid, guest.mounts);
   if (why === 'backup-server')
-    return [`${start}, because it is the server of ${storage.storage}. Back it up to another storage.`];
+    return [`${start}, because it is a backup server. Back it up to another storage.`];
   if (why === 'unread') return [`${start}, because its size is unknown: ${guest.problem ?? ''}`];
   if (disks !== null)
     return [

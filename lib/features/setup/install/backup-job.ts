@@ -50,8 +50,10 @@ export interface BackupJobFacts {
   /** The storage on which failovers look for backups. */
   readonly storage: StorageDefinition;
   readonly storages: readonly StorageView[];
-  /** The guest that serves `storage`; undefined: none is known. */
+  /** The guest that serves a backup storage; undefined: none is known. */
   readonly serverVmid?: number | undefined;
+  /** The node has no protected guest, but takes those of another. */
+  readonly isForCopies?: boolean;
 }
 
 export interface PlannedBackupJob {
@@ -92,11 +94,6 @@ export function hasNoEnabledJob(jobs: readonly BackupJob[]): boolean {
   return !jobs.some(({ enabled }) => enabled);
 }
 
-/** Whether the storage is local to each node. `/var/lib/vz` is on the system disk, even if it is marked as shared. */
-export function isNodeLocalStorage({ shared, location }: StorageDefinition): boolean {
-  return !shared || location.path === '/var/lib/vz';
-}
-
 /** Decides by the job's id. */
 export function isCreatedByInit({ id }: Pick<BackupJob, 'id'>): boolean {
   return /^proxwarden(?:-\d+)?$/.test(id);
@@ -125,7 +122,10 @@ export function planBackupJob(facts: BackupJobFacts): BackupJobPlan {
   for (const guest of ranked) if (!chosen.includes(guest) && allFit([...chosen, guest])) chosen.push(guest);
   const guests = facts.guests.filter((guest) => chosen.includes(guest));
   return {
-    job: guests.some(({ wants }) => wants) ? (candidateJobs(guests, facts).find(fits) ?? null) : null,
+    job:
+      facts.isForCopies === true || guests.some(({ wants }) => wants)
+        ? (candidateJobs(guests, facts).find(fits) ?? null)
+        : null,
     free,
     leftOut: facts.guests
       .filter((guest) => !chosen.includes(guest))

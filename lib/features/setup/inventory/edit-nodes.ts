@@ -1,5 +1,5 @@
 /** Edits the text of an inventory file to add its guests' target nodes and their storages on those nodes. Pure. */
-import { isMap, isPair, isScalar, parseDocument } from 'yaml';
+import { isMap, isPair, isScalar, isSeq, parseDocument } from 'yaml';
 
 /**
  * Replaces `mode: observe` with `nodes`. Returns the new text; null if the entry is not in that mode, already lists
@@ -33,4 +33,18 @@ export function withRemoteStorages(text: string, storages: Readonly<Record<strin
   const indent = text.slice(text.lastIndexOf('\n', start) + 1, start);
   const entry = `restoreStorageIn: { ${differing.map(([cluster, storage]) => `${cluster}: ${storage}`).join(', ')} }`;
   return `${text.slice(0, start)}${entry}${failover.flow === true ? ', ' : `\n${indent}`}${text.slice(start)}`;
+}
+
+/**
+ * Appends a storage to `defaults.backup.storage`, if that names only storages among `known`. Defaults with `storageIn`
+ * are left unchanged, since its lists would have to grow too.
+ */
+export function withBackupStorage(text: string, storage: string, known: readonly string[]): string {
+  const backup: unknown = parseDocument(text).getIn(['defaults', 'backup'], true);
+  const value: unknown = isMap(backup) && !backup.has('storageIn') ? backup.get('storage', true) : undefined;
+  if (!isScalar(value) && !(isSeq(value) && value.flow === true)) return text;
+  const ids = (isSeq(value) ? value.items : [value]).map(String);
+  const [from, to] = value.range ?? [];
+  if (from === undefined || !ids.every((id) => known.includes(id))) return text;
+  return `${text.slice(0, from)}[ ${[...ids, storage].join(', ')} ]${text.slice(to)}`;
 }

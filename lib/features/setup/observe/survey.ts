@@ -11,7 +11,7 @@ import { RUNS_CHECK, usableAddresses, exclusionReason } from '../inventory/draft
 import { withMovedGuests } from '../decide/moved-guests.ts';
 import type { DraftCanary, SurveyedCluster, SurveyedGuest } from '../inventory/draft/draft.ts';
 import type { GuestView, ProbeResult } from '../../../model/cluster/observation.ts';
-import type { ProbeSpec } from '../../../model/inventory/probe.ts';
+import { probeHost, type ProbeSpec } from '../../../model/inventory/probe.ts';
 import type { PveReads } from '../../../pve/api.ts';
 import type { ConfigFacts } from '../../../pve/replies/parse.ts';
 import { machineAt } from '../../doctor/observe/network.ts';
@@ -35,6 +35,8 @@ export interface SurveyDeps {
   readonly ports: readonly number[] | null;
   /** The token that will run the checks may not query guest agents, although this login may. */
   readonly withoutAgentChecks?: boolean;
+  /** Gateways to propose as canaries, besides those of the guests. */
+  readonly gateways?: readonly string[];
   /** vmids of guests to skip. */
   readonly except?: ReadonlySet<number>;
   /** Called before each step that takes time. */
@@ -253,9 +255,9 @@ async function findCanaries(
   // A guest may be down itself, so it can't be a canary.
   const guestAddresses = new Set(guests.flatMap((guest) => guest.addresses));
   const common = { timeoutMs: 3_000, attempts: 2 } as const;
-  const gateways = [...new Set(guests.flatMap((guest) => guest.gateways))].filter(
-    (host) => isIP(host) !== 0 && !guestAddresses.has(host),
-  );
+  const gateways = [
+    ...new Set([...guests.flatMap((guest) => guest.gateways), ...(deps.gateways ?? [])]),
+  ].filter((host) => isIP(host) !== 0 && !guestAddresses.has(host));
   for (const host of gateways.slice(0, GATEWAYS_MAX))
     wanted.set(`ping:${host}`, {
       spec: { kind: 'ping', host, label: `ping ${host}`, ...common },
@@ -274,7 +276,7 @@ async function findCanaries(
   return Promise.all(
     [...wanted].map(async ([canary, { spec, note }]) => {
       const result: ProbeResult = await deps.runtime.probe(spec, deps.signal);
-      return { canary, note, silent: result.ok ? null : result.reason };
+      return { canary, host: probeHost(spec), note, silent: result.ok ? null : result.reason };
     }),
   );
 }

@@ -29,7 +29,7 @@ function definitions({ world, caller, params }: Call): unknown {
 }
 
 function definition(storage: StorageSpec): Record<string, unknown> {
-  const pbs = { datastore: storage.id, server: `${storage.id}.lab`, username: 'pve@pbs' };
+  const pbs = { datastore: storage.export ?? storage.id, server: `${storage.id}.lab`, username: 'pve@pbs' };
   const type = storage.type ?? 'dir';
   return {
     storage: storage.id,

@@ -4,6 +4,7 @@ import { InputError } from '../../../../util/errors.ts';
 import { buildDraft } from '../../inventory/draft/build.ts';
 import { additionalFileText, countReviewMarks } from '../../inventory/draft/text.ts';
 import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
+import { backupStoragesIn, hasSeveralStorages } from '../../../../model/inventory/backup-storages.ts';
 import type { State } from '../../../../model/state/state.ts';
 import { surveyCluster } from '../../observe/survey.ts';
 import { askYesNo } from '../../../../cli/terminal/prompt.ts';
@@ -15,9 +16,8 @@ import { chooseAddedStorages } from './added-storages.ts';
 import { offerBackupJob } from './backup-job.ts';
 import { withRootClient, updateClusterPrivileges, storagesUsedIn } from './update-privileges.ts';
 import { lacksPrivileges } from '../../install/privileges/plan.ts';
-import type { InitResult } from './init.ts';
 import { nextInventoryFile, writeInventoryFile } from './inventory-file.ts';
-import type { InitContext } from './types.ts';
+import type { InitContext, InitResult } from './types.ts';
 
 /** The inventory's cluster to which one of these endpoints belongs; null: there is none. */
 export function findClusterByEndpoint(
@@ -56,6 +56,16 @@ export async function addNewGuests(
       progress: log,
     });
     for (const problem of surveyed.problems) log(`could not read: ${problem}`);
+    const { backupStorage, restoreStorage } = await chooseAddedStorages(
+      surveyed,
+      { cluster, inventory, tokenId },
+      context,
+    );
+    // A storage of its own would hide the rest of the list from a guest.
+    const lists = Object.values(guests)
+      .filter(hasSeveralStorages)
+      .flatMap((guest) => backupStoragesIn(guest, cluster.name));
+    const unlisted = [...(backupStorage.byGuest ?? [])].filter(([, { storage }]) => !lists.includes(storage));
     const draft = buildDraft(surveyed, {
       cluster: cluster.name,
       date: new Date(runtime.clock.now()).toISOString().slice(0, 10),
@@ -63,8 +73,10 @@ export async function addNewGuests(
       token: '',
       tls: cluster.tls,
       pinned: new Map(),
-      ...(await chooseAddedStorages(surveyed, { cluster, inventory, tokenId }, context)),
+      restoreStorage,
+      backupStorage: { ...backupStorage, byGuest: new Map(unlisted) },
       taken: Object.keys(guests),
+      others: surveyed.cluster === null ? partnersOf(cluster.name, inventory) : [],
     });
     const state = await readExistingState(context);
     const { asker } = context;
@@ -101,6 +113,14 @@ export async function addNewGuests(
   } finally {
     await api.close();
   }
+}
+
+/** The nodes outside a stand-alone node that take its guests, or whose guests it takes: `pve2/pve2`. */
+function partnersOf(cluster: string, { guests }: Inventory): string[] {
+  const targets = Object.values(guests)
+    .filter((guest) => guest.cluster === cluster || guest.nodes.some((target) => target.cluster === cluster))
+    .flatMap(({ nodes }) => nodes.filter((target) => target.cluster !== cluster));
+  return [...new Set(targets.map((target) => `${target.cluster}/${target.node}`))];
 }
 
 /** Null: ProxWarden has not run here yet. */

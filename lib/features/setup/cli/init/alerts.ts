@@ -7,9 +7,8 @@ import { FailedError, InputError } from '../../../../util/errors.ts';
 import { getOwn } from '../../../../util/lists.ts';
 import { withNotify } from '../../inventory/edit-setup.ts';
 import { storeSecret, trialOf, type DeviceEntry } from './device-entry.ts';
-import type { InitResult } from './init.ts';
 import { editInventoryFile } from './inventory-file.ts';
-import type { InitContext } from './types.ts';
+import type { InitContext, InitResult } from './types.ts';
 import { offerButtons, offerOfflineAccepted } from './buttons.ts';
 
 type AskTarget = (asker: Prompter) => Promise<DeviceEntry>;

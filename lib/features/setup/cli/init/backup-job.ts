@@ -33,7 +33,12 @@ export async function offerBackupJob(
   try {
     const survey = await surveyForBackupJob(api, offer, context);
     if (survey === null) return false;
-    log(`\nNo backup job covers ${listed(survey.uncovered, 10)}. A failover needs a backup.`);
+    const names = listed(survey.uncovered, 10);
+    log(
+      offer.pair === undefined
+        ? `\nNo backup job covers ${names}. A failover needs a backup.`
+        : `\nNo job on ${offer.cluster} backs up ${names} to a storage that survives the node.`,
+    );
     if ('obstacle' in survey) {
       log(survey.obstacle);
       return false;
@@ -44,7 +49,7 @@ export async function offerBackupJob(
     const { job } = plan;
     if (job === null) return false;
     if (offer.asRoot === null || !(await confirmJob(job, plan.free !== null, offer, context))) {
-      log('To do this later, run as root on a node:');
+      log(`To do this later, run as root on ${offer.pair === undefined ? 'a node' : offer.cluster}:`);
       for (const volid of job.protect)
         log(
           `  \`pvesh set ${shellWord(`/nodes/${node}/storage/${offer.storage}/content/${volid}`)} --protected 1\``,

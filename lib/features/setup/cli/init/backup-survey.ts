@@ -16,10 +16,10 @@ import {
 import {
   hasBackupJob,
   hasNoEnabledJob,
-  isNodeLocalStorage,
   type BackupJobFacts,
   type BackupJobGuest,
 } from '../../install/backup-job.ts';
+import { isNodeLocalStorage } from '../../inventory/draft/storages.ts';
 import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
 import { DEFAULT_MAX_AGE_MS, type Inventory } from '../../../../model/inventory/inventory.ts';
 import type { GuestView } from '../../../../model/cluster/observation.ts';
@@ -48,6 +48,13 @@ export interface BackupJobRequest {
   }[];
   /** Where failovers look for backups. */
   readonly storage: string;
+  /** For one of two stand-alone nodes. */
+  readonly pair?: {
+    /** Only jobs that write to these storages count: the other node can read them when this one has failed. */
+    readonly surviving: readonly string[];
+    /** The guest of this node that stores the other's backups. */
+    readonly serverVmid: number | undefined;
+  };
 }
 
 /** `uncovered`: the names of the guests without a job. `node`: one that has the storage. */
@@ -64,17 +71,21 @@ export async function surveyForBackupJob(
 ): Promise<JobSurvey | null> {
   const { signal, runtime } = context.invocation;
   const options = { signal };
-  const { cluster, storage: id } = request;
-  const [{ guests: all, storages }, jobs, definitions] = await Promise.all([
+  const { cluster, storage: id, pair } = request;
+  const [{ guests: all, storages }, allJobs, definitions] = await Promise.all([
     api.resources(options),
     api.inspect.backupJobs(options),
     api.inspect.storages(options),
   ]);
+  const jobs = allJobs.map((job) =>
+    (pair?.surviving.includes(job.storage ?? '') ?? true) ? job : { ...job, enabled: false, guests: [] },
+  );
   const withoutJob = request.guests.filter(
     ({ vmid }) => all.some((guest) => guest.vmid === vmid) && !hasBackupJob(vmid, jobs),
   );
-  if (withoutJob.length === 0) return null;
-  const uncovered = withoutJob.map(({ name }) => name);
+  const isForCopies = pair !== undefined && request.guests.length === 0 && hasNoEnabledJob(jobs);
+  if (withoutJob.length === 0 && !isForCopies) return null;
+  const uncovered = isForCopies ? ['the copies that a failover creates'] : withoutJob.map(({ name }) => name);
   const refuse = (why: string): JobSurvey => ({ uncovered, obstacle: `No job was created: ${why}` });
 
   const storage = definitions.find((definition) => definition.storage === id);
@@ -109,8 +120,10 @@ export async function surveyForBackupJob(
     );
   const { server } = storage.location;
   const running = guests.filter(({ isRunning }) => isRunning);
-  const serverVmid = server === undefined ? undefined : (await machineAt(server, running, runtime))?.vmid;
-  return { uncovered, node, facts: { guests, jobs, storage, storages, serverVmid } };
+  const serverVmid =
+    pair?.serverVmid ??
+    (server === undefined ? undefined : (await machineAt(server, running, runtime))?.vmid);
+  return { uncovered, node, facts: { guests, jobs, storage, storages, serverVmid, isForCopies } };
 }
 
 type GuestWithMacs = BackupJobGuest & {

@@ -8,9 +8,8 @@ import type * as z from 'zod';
 import type { Runtime } from '../../../../model/runtime.ts';
 import { InputError } from '../../../../util/errors.ts';
 import { registerSecret } from '../../../../util/redact.ts';
-import type { InitResult } from './init.ts';
 import { defaultTokenPath, writeTokenFile } from './token-file.ts';
-import type { InitContext } from './types.ts';
+import type { InitContext, InitResult } from './types.ts';
 
 export interface DeviceEntry {
   /** Empty: the device needs no secret. */

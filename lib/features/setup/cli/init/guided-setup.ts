@@ -5,6 +5,7 @@
 import { auditOf, type AuditedGuest } from '../../../doctor/tell/audit/model.ts';
 import { FINDINGS } from '../../../doctor/decide/facts.ts';
 import { EXIT, type ExitCode } from '../../../../util/errors.ts';
+import { onThisHost } from '../../../../cli/session.ts';
 import { loadInventory } from '../../../../inventory/load.ts';
 import type { Inventory } from '../../../../model/inventory/inventory.ts';
 import { findingBlock, groupedFindings } from '../../../doctor/tell/doctor.ts';
@@ -18,8 +19,7 @@ import { editInventoryFile } from './inventory-file.ts';
 import { offerPairSetup } from './pair.ts';
 import { offerPlugs } from './plugs.ts';
 import { offerBootHold } from './boot-hold.ts';
-import type { InitResult } from './init.ts';
-import type { InitContext } from './types.ts';
+import type { InitContext, InitResult } from './types.ts';
 
 export interface GuidedSetup {
   readonly context: InitContext;
@@ -53,15 +53,16 @@ export async function runGuidedSetup(setup: GuidedSetup): Promise<SetupOutcome> 
   if (result.draft.standalone) await offerPairSetup(context);
   const diagnosed = await fixAndTest(setup, undefined);
   await offerBootHold(context, diagnosed.inventory, diagnosed.diagnosis.findings);
-  if (flags.auto) editInventoryFile(result.file, (text) => text.replace(/\bauto: false\b.*/, 'auto: true'));
-  else
+  if (flags.auto)
+    for (const { file } of [result, result.peer ?? []].flat())
+      editInventoryFile(file, (text) => text.replace(/\bauto: false\b.*/, 'auto: true'));
+  else if (diagnosed.inventory.mutual === undefined)
     context.log(
       '\nProxWarden alerts you when a node fails, and you confirm each failover. To enable automatic failover later, run `proxwarden init --auto`.',
     );
-  const final = flags.auto ? await diagnoseSetup(context, undefined) : diagnosed;
   const service = await startMonitoring(setup);
   const lines = [
-    ...readinessLines(final, result.draft.standalone),
+    ...(await closingAssessment(diagnosed, setup)),
     ...untestedLines(diagnosed),
     ...(diagnosed.inventory.notify.to.length > 0
       ? []
@@ -69,6 +70,20 @@ export async function runGuidedSetup(setup: GuidedSetup): Promise<SetupOutcome> 
     ...service.lines,
   ];
   return { lines, code: service.code };
+}
+
+async function closingAssessment(
+  diagnosed: SetupDiagnosis,
+  { context, result }: GuidedSetup,
+): Promise<string[]> {
+  if (diagnosed.inventory.mutual !== undefined)
+    return ['Once both nodes run ProxWarden, `proxwarden audit` shows what happens if either fails.'];
+  // On a stand-alone node, the service's first run may have turned onboot off.
+  const { standalone } = result.draft;
+  return readinessLines(
+    context.flags.auto || standalone ? await diagnoseSetup(context, undefined) : diagnosed,
+    standalone,
+  );
 }
 
 /** Gives the guests that were added to a known cluster their first backup and test restore. */
@@ -114,7 +129,7 @@ async function diagnoseSetup(
   { dir, invocation, stateDir }: InitContext,
   only: ReadonlySet<string> | undefined,
 ): Promise<SetupDiagnosis> {
-  const inventory = loadInventory(dir, { env: invocation.runtime.env });
+  const inventory = await onThisHost(loadInventory(dir, { env: invocation.runtime.env }), invocation);
   const input = { inventory, stateDir, cluster: undefined, only };
   const found = await runAsOwner(stateDir, () => runDiagnosis(input, invocation));
   return { ...found, inventory };

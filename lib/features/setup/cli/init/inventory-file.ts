@@ -1,11 +1,13 @@
 /** Chooses the path of the new inventory file. Files that existed before this `init` are never modified. */
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { FailedError, InputError, messageOf } from '../../../../util/errors.ts';
 import { InventoryError, loadInventory } from '../../../../inventory/load.ts';
 import { inventoryJsonSchema } from '../../../../inventory/schema/file.ts';
 import type { Inventory } from '../../../../model/inventory/inventory.ts';
 import { errnoOf } from '../../../../state/durable.ts';
+import type { ObtainedToken } from './token.ts';
+import { writeTokenFile } from './token-file.ts';
 import type { InitContext } from './types.ts';
 import { createDirectory } from '../../../../util/directory.ts';
 import { readRegularFile } from '../../../../util/read-file.ts';
@@ -75,6 +77,26 @@ export function writeInventoryFile(file: string, dir: string, text: string): voi
   } catch (error) {
     if (errnoOf(error) === 'EEXIST') throw fileExistsError(file);
     throw new FailedError(`cannot write ${file}: ${messageOf(error)}; nothing was written`, { cause: error });
+  }
+}
+
+/** Writes new inventory files and the tokens that were entered for them: all of them, or none. */
+export function writeNewFiles(
+  files: readonly { readonly file: string; readonly text: string; readonly token: ObtainedToken }[],
+  { dir, invocation }: InitContext,
+): void {
+  // A token that was created in the cluster is useless without the inventory file, so don't abort then.
+  if (!files.some(({ token }) => token.isCreated)) invocation.signal.throwIfAborted();
+  const rollbacks: (() => void)[] = [];
+  try {
+    for (const { file, text, token } of files) {
+      if (token.unwritten !== null) rollbacks.push(writeTokenFile(token.unwritten));
+      writeInventoryFile(file, dir, text);
+      rollbacks.push(() => rmSync(file));
+    }
+  } catch (error) {
+    for (const rollback of rollbacks) rollback();
+    throw error;
   }
 }
 

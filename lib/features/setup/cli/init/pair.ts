@@ -1,7 +1,7 @@
 /**
  * `init --pair`, and the prompts after a second stand-alone node is added. Such a node starts its originals when it
- * boots, even after their failover, so the operator chooses how to prevent that. Both options have drawbacks, so
- * `--yes` selects neither.
+ * boots, even after their failover, so the operator chooses how to prevent that. Each option has drawbacks, so
+ * `--yes` selects none.
  */
 import { connectCluster } from '../../../../cli/connect.ts';
 import { writeOutputFile } from '../../../../cli/terminal/output-file.ts';
@@ -12,7 +12,7 @@ import {
   onbootDelayCommand,
 } from '../../../../model/cluster/onboot-delay.ts';
 import { switchesPower } from '../../../../model/inventory/fence.ts';
-import type { Inventory } from '../../../../model/inventory/inventory.ts';
+import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
 import { FailedError, InputError, PveError } from '../../../../util/errors.ts';
 import { readRegularFile } from '../../../../util/read-file.ts';
 import { listed } from '../../../../util/text.ts';
@@ -20,15 +20,15 @@ import { setOnbootDelay } from '../../install/onboot-delay.ts';
 import { withOwnAutostart, withPair } from '../../inventory/edit-pair.ts';
 import { existingInventory } from './inventory-file.ts';
 import { findStandaloneNodes, type StandaloneNode } from './standalone-nodes.ts';
-import type { InitContext } from './types.ts';
-import { withRootClient } from './update-privileges.ts';
-
-export type PairMode = 'automatic' | 'manual';
+import { MUTUAL_PRICE, mutualObstacle, setUpMutual } from './mutual.ts';
+import type { InitContext, PairMode } from './types.ts';
+import { updateClusterPrivileges, withRootClient } from './update-privileges.ts';
 
 const PRICES: Readonly<Record<PairMode, string>> = {
   automatic: `With a smart plug on each node, failover can be automatic, and onboot stays on. Each node then waits ${ONBOOT_DELAY_SECONDS} s at every boot (${ONBOOT_DELAY_KEY}), which gives ProxWarden time to turn off onboot for old copies. One risk remains (unseen-power-on): if a fenced node is powered on while ProxWarden is down or cannot reach it, the old copies start.`,
   manual:
     'With `autostart: proxwarden`, you confirm each failover, and ProxWarden turns onboot off for every protected guest. After a boot or a power outage, these guests do not start while the ProxWarden host or the other node is down. Removing the key, or `uninstall`, turns onboot on again.',
+  mutual: MUTUAL_PRICE,
 };
 
 /**
@@ -37,6 +37,7 @@ const PRICES: Readonly<Record<PairMode, string>> = {
  */
 export async function offerPairSetup(context: InitContext): Promise<void> {
   const { asker, flags, log } = context;
+  if (flags.pair !== undefined) return setUpPair(flags.pair, context);
   const inventory = existingInventory(context);
   if (inventory === null || Object.keys(inventory.clusters).length < 2) return;
   const nodes = (await findStandaloneNodes(inventory, context)).filter(
@@ -47,8 +48,13 @@ export async function offerPairSetup(context: InitContext): Promise<void> {
   log(
     '\nA stand-alone node starts its guests when it boots, including those that were failed over (split-brain). Failover is blocked until you choose how to prevent that.',
   );
-  const ask = async (question: string): Promise<boolean> =>
-    asker !== null && !flags.yes && askYesNo(asker, question, false);
+  const ask = async (question: string, fallback = false): Promise<boolean> =>
+    asker !== null && !flags.yes && askYesNo(asker, question, fallback);
+  if ((await mutualObstacle(inventory, nodes, context)) === null) {
+    log(PRICES.mutual);
+    if (await ask('Let each node protect the other?', true)) return setUpMutual(inventory, nodes, context);
+    return log('onboot is unchanged. To choose later, run `proxwarden init --pair mutual`.');
+  }
   if (nodes.length === 2) {
     log(PRICES.automatic);
     const question = `Accept that risk, and set the delay on ${listed(nodes.map(({ node }) => node))}?`;
@@ -66,11 +72,11 @@ export async function offerPairSetup(context: InitContext): Promise<void> {
 export async function setUpPair(mode: PairMode, context: InitContext): Promise<void> {
   const inventory = existingInventory(context);
   const nodes = await findStandaloneNodes(inventory, context);
-  if (inventory === null || nodes.length < 2 || (mode === 'automatic' && nodes.length > 2))
+  if (inventory === null || nodes.length < 2 || (mode !== 'manual' && nodes.length > 2))
     throw new InputError(
       `--pair needs two stand-alone nodes that respond, and the inventory has ${nodes.length}`,
       {
-        hint: 'run `proxwarden init` once for each node',
+        hint: 'run `proxwarden init`, and enter the address of each node',
       },
     );
   const [unplugged] = mode === 'automatic' ? nodes.filter((node) => !hasPlug(node)) : [];
@@ -78,9 +84,14 @@ export async function setUpPair(mode: PairMode, context: InitContext): Promise<v
     throw new InputError(`${unplugged.node} has no fence device that can switch its power`, {
       hint: `add its plug under nodes: in ${unplugged.cluster.file}`,
     });
+  const obstacle = mode === 'mutual' ? await mutualObstacle(inventory, nodes, context) : null;
+  if (obstacle !== null) throw obstacle;
+  if (mode === 'automatic' && inventory.mutual !== undefined)
+    throw new InputError('the nodes are a mutual pair', { hint: 'remove pair from the inventory first' });
   context.log(PRICES[mode]);
   if (context.flags.dryRun) context.log(`Would set up ${mode} failover for these nodes.`);
   else if (mode === 'automatic') await setUpAutomatic(inventory, nodes, context);
+  else if (mode === 'mutual') await setUpMutual(inventory, nodes, context);
   else
     setUpManual(
       nodes.filter((node) => startsOriginals(inventory, node)),
@@ -135,10 +146,18 @@ async function setUpAutomatic(
   }
   if (Object.values(inventory.guests).some(({ failover }) => failover.autostart === 'proxwarden'))
     log('The pair does not need `autostart: proxwarden`. Remove the key to turn onboot on again.');
-  for (const { cluster, node } of nodes)
-    log(
-      `For ${node}, run \`proxwarden init --rights --cluster ${cluster.name}\`, then \`proxwarden rehearse ${cluster.name}/${node}\`.`,
-    );
+  for (const { cluster, node } of nodes) {
+    const isRoot = knowsRootPassword(cluster, context);
+    // The witness's privilege is part of the set-up that the operator has just chosen.
+    if (isRoot)
+      await updateClusterPrivileges({ ...context, flags: { ...flags, cluster: cluster.name, yes: true } });
+    const rights = isRoot ? '' : `\`proxwarden init --rights --cluster ${cluster.name}\`, then `;
+    log(`For ${node}, run ${rights}\`proxwarden rehearse ${cluster.name}/${node}\`.`);
+  }
+}
+
+function knowsRootPassword({ endpoints }: Cluster, { rootPasswords }: InitContext): boolean {
+  return rootPasswords?.has(endpoints[0] ?? '') === true;
 }
 
 async function ensureDelay({ cluster, node }: StandaloneNode, context: InitContext): Promise<void> {
@@ -149,7 +168,7 @@ async function ensureDelay({ cluster, node }: StandaloneNode, context: InitConte
   } finally {
     await api.close();
   }
-  log(`Setting the delay on ${node} needs its root password.`);
+  if (!knowsRootPassword(cluster, context)) log(`Setting the delay on ${node} needs its root password.`);
   try {
     await withRootClient(cluster, context, (root) =>
       setOnbootDelay(root, { cluster: cluster.name, node }, context),

@@ -5,9 +5,9 @@ import { shelly, tasmota } from '../../../../inventory/schema/fence-plugs.ts';
 import { InputError } from '../../../../util/errors.ts';
 import { withFence } from '../../inventory/edit-setup.ts';
 import { storeSecret, trialOf, type DeviceEntry } from './device-entry.ts';
-import type { InitResult } from './init.ts';
 import { editInventoryFile } from './inventory-file.ts';
-import type { InitContext } from './types.ts';
+import { localHostName } from './local-node.ts';
+import type { InitContext, InitResult } from './types.ts';
 
 interface PlugAddress {
   readonly host: string;
@@ -26,16 +26,23 @@ const MODELS = [
 ] as const;
 
 export async function offerPlugs(
-  result: Pick<InitResult, 'draft' | 'tokenFile' | 'file'>,
+  first: Pick<InitResult, 'draft' | 'tokenFile' | 'file' | 'peer'>,
   asker: Prompter,
   context: InitContext,
 ): Promise<void> {
-  const { log } = context;
-  log('\nWith a smart plug (Shelly, Tasmota), ProxWarden can fence a failed node automatically.');
+  const { invocation, log } = context;
+  const nodes = [first, first.peer ?? []]
+    .flat()
+    .flatMap((result) => result.draft.nodes.map((node) => ({ node, result })));
+  const isOnPair =
+    first.peer !== undefined && nodes.some(({ node }) => node === localHostName(invocation.runtime));
+  log(
+    `\nWith a smart plug (Shelly, Tasmota), ProxWarden can fence a failed node ${isOnPair ? 'when you confirm, also from afar' : 'automatically'}.`,
+  );
   if (!(await askYesNo(asker, 'Add smart plugs now?', false))) return;
   log('Enter HOST, or HOST/2 for the second outlet of a device. No plug is switched.');
   const owners = new Map<string, string>();
-  for (const node of result.draft.nodes)
+  for (const { node, result } of nodes)
     for (;;) {
       const answer = await asker.ask(`Address of the plug of ${node} (Enter for none):`);
       if (answer === '') break;

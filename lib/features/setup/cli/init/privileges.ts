@@ -3,6 +3,7 @@
  * confirmation, and applies it as root.
  */
 import { rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { InputError, InterruptedError } from '../../../../util/errors.ts';
 import { recordCreatedResources } from '../../install/privileges/created-resources.ts';
 import { applyPrivilegePlan, readAccessConfig } from '../../install/privileges/apply.ts';
@@ -18,7 +19,8 @@ import type { OptionalRoles } from '../../../../model/cluster/roles.ts';
 import type { PveApi } from '../../../../pve/api.ts';
 import { registerSecret } from '../../../../util/redact.ts';
 import { runAsOwner } from '../../../../state/directory/owner.ts';
-import { plainText } from '../../../../util/text.ts';
+import { groupBy } from '../../../../util/lists.ts';
+import { listed, plainText } from '../../../../util/text.ts';
 import { rewriteFile } from '../../../../util/write-file.ts';
 import { askYesNo } from '../../../../cli/terminal/prompt.ts';
 import {
@@ -28,26 +30,66 @@ import {
   resolveTokenPath,
   reserveTokenFile,
 } from './token-file.ts';
+import type { InitLogin } from './login.ts';
+import { chooseTokenStorage, type ObtainedToken } from './token.ts';
 import type { InitContext } from './types.ts';
 import { withSpreadDisks } from '../../observe/spread-disks.ts';
 
 /** ProxWarden's user in the cluster. */
 export const PROXWARDEN_USER = 'proxwarden@pve';
 
+export interface TokenRequest {
+  readonly cluster: string;
+  /** The client of `login`. */
+  readonly api: PveApi;
+  readonly login: InitLogin;
+  readonly storages: readonly string[];
+}
+
+interface TokenPlan {
+  readonly plan: PrivilegePlan;
+  readonly path: string;
+}
+
 /**
- * Creates the missing parts and the token, which is written only to a dedicated file. Returns that file's path. A token
- * from an earlier `init` is reused if its file still contains the secret. Throws InputError if the operator declines.
+ * Plans a dedicated token for each login as root, and asks once for all of them. Returns the function that provides a
+ * cluster's token. Throws InputError if the operator declines.
  */
-export async function createDedicatedToken(
-  root: PveApi,
-  { cluster, storages }: { readonly cluster: string; readonly storages: readonly string[] },
+export async function planTokens(
+  requests: readonly TokenRequest[],
   context: InitContext,
-): Promise<string> {
-  const { signal } = context.invocation;
-  const existing = await readAccessConfig(root, signal);
+): Promise<(cluster: string) => Promise<ObtainedToken>> {
   const { tokenFile } = context.flags;
-  const defaultPath =
-    tokenFile === undefined ? defaultTokenPath(cluster, context.dir) : resolveTokenPath(tokenFile, context);
+  const given = tokenFile === undefined ? undefined : resolveTokenPath(tokenFile, context);
+  const plans = new Map<string, TokenPlan>();
+  for (const [index, request] of requests.entries()) {
+    const path =
+      given === undefined || index === 0 ? given : join(dirname(given), `${request.cluster}.token`);
+    if (request.login.token === null) plans.set(request.cluster, await planToken(request, path, context));
+  }
+  await confirmPlans(
+    [...plans].map(([cluster, { plan }]) => ({ cluster, plan })),
+    context,
+  );
+  return async (cluster) => {
+    const request = requests.find((each) => each.cluster === cluster);
+    const planned = plans.get(cluster);
+    if (request?.login.token != null) return chooseTokenStorage(request.login.token, cluster, context);
+    if (request === undefined || planned === undefined)
+      throw new RangeError(`no token is planned for ${cluster}`);
+    if (!context.flags.dryRun) await createToken(planned, request, context);
+    return { ref: `file:${planned.path}`, path: planned.path, unwritten: null, isCreated: true };
+  };
+}
+
+/** A token from an earlier `init` is reused if its file still contains the secret. */
+async function planToken(
+  { api: root, cluster, storages }: TokenRequest,
+  givenPath: string | undefined,
+  { dir, invocation: { signal } }: InitContext,
+): Promise<TokenPlan> {
+  const existing = await readAccessConfig(root, signal);
+  const defaultPath = givenPath ?? defaultTokenPath(cluster, dir);
   const storedToken = readStoredToken(defaultPath);
   const known =
     storedToken !== null &&
@@ -61,13 +103,16 @@ export async function createDedicatedToken(
     },
     existing,
   );
-  await confirmPlan(plan, cluster, context);
-  const path = known || tokenFile !== undefined ? defaultPath : freeTokenPath(cluster, null, context.dir);
-  if (context.flags.dryRun) return path;
-  if (plan.token === null) {
-    await applyPlan(plan, root, cluster, context);
-    return path;
-  }
+  return { plan, path: known || givenPath !== undefined ? defaultPath : freeTokenPath(cluster, null, dir) };
+}
+
+/** Creates the missing parts and the token, which is written only to a dedicated file. */
+async function createToken(
+  { plan, path }: TokenPlan,
+  { api: root, cluster }: TokenRequest,
+  context: InitContext,
+): Promise<void> {
+  if (plan.token === null) return void (await applyPlan(plan, root, cluster, context));
   // The file comes first, since the token is shown only once.
   reserveTokenFile(path);
   try {
@@ -78,7 +123,6 @@ export async function createDedicatedToken(
     rmSync(path, { force: true });
     throw error;
   }
-  return path;
 }
 
 /**
@@ -108,7 +152,7 @@ export async function grantMissingPrivileges(
   };
   const plan = planPrivileges(request, await readAccessConfig(root, context.invocation.signal));
   if (isEmptyPrivilegePlan(plan)) return false;
-  await confirmPlan(plan, about.cluster, context);
+  await confirmPlans([{ cluster: about.cluster, plan }], context);
   if (!context.flags.dryRun) await applyPlan(plan, root, about.cluster, context);
   return true;
 }
@@ -131,25 +175,27 @@ async function applyPlan(
   }
 }
 
-async function confirmPlan(
-  plan: PrivilegePlan,
-  cluster: string,
+async function confirmPlans(
+  all: readonly { readonly cluster: string; readonly plan: PrivilegePlan }[],
   { asker, flags, log }: InitContext,
 ): Promise<void> {
-  if (isEmptyPrivilegePlan(plan)) return;
-  log(
-    `ProxWarden ${flags.dryRun ? 'would' : 'will'} create only the following in cluster ${plainText(cluster)}:`,
-  );
-  for (const line of privilegePlanText(plan)) log(line);
+  const plans = all.filter(({ plan }) => !isEmptyPrivilegePlan(plan));
+  if (plans.length === 0) return;
+  for (const [text, alike] of groupBy(plans, ({ plan }) => privilegePlanText(plan).join('\n'))) {
+    const names = listed(alike.map(({ cluster }) => plainText(cluster)));
+    log(
+      `ProxWarden ${flags.dryRun ? 'would' : 'will'} create only the following ${all.length === 1 ? 'in cluster' : 'on'} ${names}:`,
+    );
+    for (const line of text.split('\n')) log(line);
+  }
   if (flags.dryRun || flags.yes) return;
+  const extending = plans.find(({ plan }) => extendsExistingAccess(plan));
   if (asker !== null) {
     if (!(await askYesNo(asker, 'Apply these changes?', true)))
       throw new InputError('cancelled; nothing was created or written');
-  } else if (extendsExistingAccess(plan))
+  } else if (extending !== undefined)
     throw new InputError(
-      `${plan.user} or one of its roles already exists, and would get more privileges; nothing was created`,
-      {
-        hint: 'confirm with --yes',
-      },
+      `${extending.plan.user} or one of its roles already exists, and would get more privileges; nothing was created`,
+      { hint: 'confirm with --yes' },
     );
 }

@@ -4,8 +4,10 @@
  */
 import { InputError, messageOf, PveError, rethrowUnlessExpected } from '../../../../util/errors.ts';
 import { readRegularFile } from '../../../../util/read-file.ts';
-import { withRemoteStorages, withTargetNodes } from '../../inventory/edit-nodes.ts';
-import type { Cluster, Inventory, Target } from '../../../../model/inventory/inventory.ts';
+import { withBackupStorage, withRemoteStorages, withTargetNodes } from '../../inventory/edit-nodes.ts';
+import type { Draft, StorageChoice, SurveyedCluster } from '../../inventory/draft/draft.ts';
+import { backupStoragesIn } from '../../../../model/inventory/backup-storages.ts';
+import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
 import { listed } from '../../../../util/text.ts';
 import { askYesNo } from '../../../../cli/terminal/prompt.ts';
 import { connectCluster } from '../../../../cli/connect.ts';
@@ -63,14 +65,30 @@ export function restoreStoragesOf(
   );
 }
 
+/** Adds the storages of the other nodes that the new node has too. Their jobs back up the copies of its guests. */
+export function withStoragesOfOthers(
+  own: StorageChoice,
+  { storages }: SurveyedCluster,
+  others: readonly StandaloneNode[],
+  inventory: Inventory | null,
+): StorageChoice {
+  const used = Object.values(inventory?.guests ?? {})
+    .filter((guest) => others.some(({ cluster }) => cluster.name === guest.cluster))
+    .flatMap((guest) => backupStoragesIn(guest, guest.cluster));
+  const isShared = (id: string): boolean => storages.some(({ storage, shared }) => storage === id && shared);
+  return { ...own, further: [...new Set(used)].filter((id) => id !== own.storage && isShared(id)) };
+}
+
 /** Offers the new node as a failover target for guests that were only observed because they had no target. */
 export async function offerNewNode(
   others: readonly StandaloneNode[],
-  added: Target & { readonly storage: string },
+  added: Draft,
   { guests }: Inventory,
   { asker, flags, log }: InitContext,
 ): Promise<void> {
-  const place = `${added.cluster}/${added.node}`;
+  if (added.nodes.length === 0) return;
+  const place = `${added.cluster}/${added.nodes.join()}`;
+  const { storage, further = [] } = added.backupStorage;
   for (const { cluster, node } of others) {
     const texts = new Map<string, string>();
     const names: string[] = [];
@@ -91,13 +109,18 @@ export async function offerNewNode(
     );
     const isWanted = flags.yes || (asker !== null && (await askYesNo(asker, 'Add the target node?', true)));
     if (isWanted) {
-      for (const [file, text] of texts)
-        writeOutputFile(
-          file,
-          withRemoteStorages(text, { [added.cluster]: added.storage }),
-          'the file is unchanged',
-        );
+      let isExtended = false;
+      for (const [file, text] of texts) {
+        const extended = withBackupStorage(text, storage, further);
+        isExtended ||= extended !== text;
+        const restoreStorages = { [added.cluster]: added.restoreStorage.storage };
+        writeOutputFile(file, withRemoteStorages(extended, restoreStorages), 'the file is unchanged');
+      }
       log(`Updated ${files}.`);
+      if (isExtended)
+        log(
+          `${added.cluster} backs up the copies to ${storage}, so ${cluster.name} now reads that storage too. To allow that, run \`proxwarden init --rights --cluster ${cluster.name}\`.`,
+        );
     } else log(`To add it later, replace \`mode: observe\` with \`nodes: [ ${place}, ${node} ]\`.`);
   }
 }

@@ -1,12 +1,14 @@
 /** Reports what `init` has done, as text and as JSON. Pure. */
+import { basename, dirname, join } from 'node:path';
 import { counted as count } from '../../../../util/text.ts';
-import type { InitResult } from './init.ts';
+import type { InitResult } from './types.ts';
 import { toJson } from '../../../../tell/formats/json.ts';
 
 /** `file`: the display name. `where`: the flag that selects its directory, or empty. `next`: add the next steps. */
 export function initSummary(result: InitResult, file: string, where: string, next: boolean): string {
-  const { draft, tokenFile } = result;
+  const { draft, tokenFile, peer } = result;
   if (!result.isNew && draft.containers.length === 0) return `${file} already lists all guests`;
+  const reviews = result.reviews + (peer?.reviews ?? 0);
   const off = draft.containers.filter(({ mode }) => mode === 'off').length;
   return [
     `wrote ${file}: ${count(draft.nodes.length, 'node')}, ${count(draft.containers.length, 'guest')}${off === 0 ? '' : ` (${off} off)`}, ${draft.leftOut.length} left out`,
@@ -16,9 +18,12 @@ export function initSummary(result: InitResult, file: string, where: string, nex
           `the token is read from the variable ${draft.token.slice('env:'.length)}, which must be set for every run`,
         ]
       : []),
+    ...(peer === undefined
+      ? []
+      : [initSummary(peer, join(dirname(file), basename(peer.file)), where, false)]),
     ...(next
       ? [
-          `next: ${result.reviews === 0 ? '' : `check ${count(result.reviews, 'comment')} marked REVIEW in the file, then `}run \`proxwarden doctor${where}\``,
+          `next: ${reviews === 0 ? '' : `check ${count(reviews, 'comment')} marked REVIEW in the file${peer === undefined ? '' : 's'}, then `}run \`proxwarden doctor${where}\``,
           ...(result.isNew ? [`to monitor the guests, run \`proxwarden install${where}\` as root`] : []),
         ]
       : []),
@@ -26,8 +31,16 @@ export function initSummary(result: InitResult, file: string, where: string, nex
 }
 
 export function initJson(result: InitResult, dryRun: boolean): string {
-  const { draft } = result;
+  const { peer } = result;
   return toJson({
+    ...fieldsOf(result, dryRun),
+    ...(peer === undefined ? {} : { peer: fieldsOf(peer, dryRun) }),
+  });
+}
+
+function fieldsOf(result: InitResult, dryRun: boolean): object {
+  const { draft } = result;
+  return {
     cluster: draft.cluster,
     file: dryRun ? null : result.file,
     tokenFile: result.tokenFile,
@@ -42,5 +55,5 @@ export function initJson(result: InitResult, dryRun: boolean): string {
     leftOut: draft.leftOut,
     reviews: result.reviews,
     ...(dryRun ? { text: result.text } : {}),
-  });
+  };
 }

@@ -21,6 +21,17 @@ export interface TokenInput {
   readonly ref: string | null;
 }
 
+/** A cluster's token, as the new inventory file uses it. */
+export interface ObtainedToken {
+  /** `env:NAME` or `file:PATH`. */
+  readonly ref: string;
+  /** The file that this run writes for it; null: none. */
+  readonly path: string | null;
+  /** For a token that was entered at the prompt, that file is written together with the inventory file. */
+  readonly unwritten: TokenFile | null;
+  readonly isCreated: boolean;
+}
+
 /** The value that `pveum user token add` shows. */
 const SECRET = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 /** The token id that the setup documentation uses. */
@@ -112,18 +123,21 @@ export async function chooseTokenStorage(
   token: TokenInput,
   cluster: string,
   context: InitContext,
-): Promise<{ ref: string; file: TokenFile | null }> {
-  if (token.ref !== null) return { ref: token.ref, file: null };
+): Promise<ObtainedToken> {
+  const stored = (ref: string, unwritten: TokenFile | null = null): ObtainedToken => ({
+    ref,
+    path: unwritten?.path ?? null,
+    unwritten,
+    isCreated: false,
+  });
+  if (token.ref !== null) return stored(token.ref);
   const { asker, flags } = context;
   if (asker === null || flags.dryRun)
-    return { ref: `env:PROXWARDEN_${cluster.toUpperCase().replaceAll('-', '_')}_TOKEN`, file: null };
+    return stored(`env:PROXWARDEN_${cluster.toUpperCase().replaceAll('-', '_')}_TOKEN`);
   const answer = await asker.ask(
     'File to store the token in (mode 600)',
     freeTokenPath(cluster, token.value, context.dir),
   );
   const path = resolveTokenPath(answer, context);
-  return {
-    ref: `file:${path}`,
-    file: fileContainsToken(path, token.value) ? null : { path, value: token.value },
-  };
+  return stored(`file:${path}`, fileContainsToken(path, token.value) ? null : { path, value: token.value });
 }

@@ -6,6 +6,7 @@ import { readRegularFile } from '../../../../util/read-file.ts';
 import { parseFingerprint } from '../../../../inventory/addresses.ts';
 import type { Tls } from '../../../../model/inventory/inventory.ts';
 import type { PeerCertificateInfo } from '../../../../model/runtime.ts';
+import { isLocalCertificate } from './local-node.ts';
 import type { InitContext } from './types.ts';
 
 export interface EndpointTrust {
@@ -109,6 +110,10 @@ async function trustByPrompt(
   const { asker, log } = context;
   const unconfirmedError = untrustedError(endpoint, shown, 'it was not confirmed');
   if (asker === null) throw unconfirmedError;
+  const tls: Tls =
+    shown.distrusted === null ? { kind: 'system' } : { kind: 'fingerprint', sha256: [shown.sha256] };
+  if (isLocalCertificate(shown.sha256))
+    return { tls, written: tls, ca: undefined, shown, how: 'read on the node itself' };
   log(`${endpoint} presents this certificate (nothing has been sent yet):`);
   // In two halves, so that it fits on a line and can be compared by eye.
   log(`  SHA-256    ${shown.sha256.slice(0, 48)}`);
@@ -118,8 +123,6 @@ async function trustByPrompt(
   log(`  expires    ${shown.validTo}`);
   log(`${COMPARE_HINT[0]?.toUpperCase()}${COMPARE_HINT.slice(1)}.`);
   if (!(await asker.confirm('Does the fingerprint match?'))) throw unconfirmedError;
-  const tls: Tls =
-    shown.distrusted === null ? { kind: 'system' } : { kind: 'fingerprint', sha256: [shown.sha256] };
   return { tls, written: tls, ca: undefined, shown, how: 'confirmed by you' };
 }
 

@@ -1,5 +1,8 @@
 import type { Prompter } from '../../../../cli/terminal/prompt.ts';
 import type { Invocation } from '../../../../cli/command.ts';
+import type { Draft } from '../../inventory/draft/draft.ts';
+
+export type PairMode = 'automatic' | 'manual' | 'mutual';
 
 /** The flags of `init`. Undefined values are prompted for, or reported as missing. */
 export interface InitFlags {
@@ -23,6 +26,12 @@ export interface InitFlags {
   readonly yes: boolean;
   /** Writes `auto: true`. */
   readonly auto: boolean;
+  /** The endpoint of a second stand-alone node, and what differs for it. */
+  readonly peer?: string | undefined;
+  readonly peerFingerprint?: string | undefined;
+  readonly peerToken?: string | undefined;
+  readonly peerPasswordFile?: string | undefined;
+  readonly pair?: PairMode | undefined;
 }
 
 export interface InitContext {
@@ -36,4 +45,22 @@ export interface InitContext {
   readonly asker: Prompter | null;
   /** Prints progress and remarks, one sentence each. */
   readonly log: (text: string) => void;
+  /** The passwords that were entered in this run, by the cluster's first endpoint, so that none is asked for twice. */
+  readonly rootPasswords?: Map<string, string>;
+}
+
+export interface InitResult {
+  readonly draft: Draft;
+  readonly text: string;
+  readonly reviews: number;
+  /** The inventory file. */
+  readonly file: string;
+  /** The file of the token, when one was written. */
+  readonly tokenFile: string | null;
+  /** The cluster was in no inventory before. */
+  readonly isNew: boolean;
+  /** The second of two stand-alone nodes that were set up together. */
+  readonly peer?: InitResult;
+  /** Recommendations for the end of the run. */
+  readonly advice?: readonly string[];
 }

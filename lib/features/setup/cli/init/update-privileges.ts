@@ -124,13 +124,14 @@ export async function withRootClient<T>(
     flags,
     invocation,
     log,
-  }: Pick<InitContext, 'asker' | 'invocation' | 'log'> & {
+    rootPasswords,
+  }: Pick<InitContext, 'asker' | 'invocation' | 'log' | 'rootPasswords'> & {
     readonly flags: Pick<InitContext['flags'], 'passwordFile'>;
   },
   work: (root: ReturnType<typeof createPveClient>) => Promise<T>,
 ): Promise<T> {
-  for (;;) {
-    const password = await obtainRootPassword(flags.passwordFile, asker, invocation);
+  for (let known = rootPasswords?.get(cluster.endpoints[0] ?? ''); ; known = undefined) {
+    const password = known ?? (await obtainRootPassword(flags.passwordFile, asker, invocation));
     const api = createPveClient({
       cluster: cluster.name,
       endpoints: cluster.endpoints,

@@ -5,7 +5,14 @@ import { STATUS_ONLY_TEXT } from '../../../../model/inventory/status-only-check.
 import { roleOf } from '../../../../model/copies/guest-role.ts';
 import { plainText } from '../../../../util/text.ts';
 import { isValidName, chooseGuestNames, explicitVmidPools } from './names.ts';
-import type { Draft, DraftGuest, ProposedCheck, SurveyedCluster, SurveyedGuest } from './draft.ts';
+import type {
+  Draft,
+  DraftGuest,
+  ProposedCheck,
+  StorageChoice,
+  SurveyedCluster,
+  SurveyedGuest,
+} from './draft.ts';
 
 /** Why a guest is excluded from the file, or null. */
 export function exclusionReason(guest: Omit<SurveyedGuest, 'checks' | 'addresses'>): string | null {
@@ -37,7 +44,7 @@ export function buildDraft(
   surveyed: SurveyedCluster,
   { taken, others = [], ...options }: DraftOptions,
 ): Draft {
-  const { containers, leftOut } = chooseGuests(surveyed, taken, others, options.backupStorage.storage);
+  const { containers, leftOut } = chooseGuests(surveyed, taken, others, options.backupStorage);
   return {
     ...options,
     standalone: surveyed.cluster === null,
@@ -66,13 +73,17 @@ function chooseGuests(
   surveyed: SurveyedCluster,
   names: readonly string[],
   others: readonly string[],
-  backupStorage: string,
+  { storage, further = [] }: StorageChoice,
 ): Pick<Draft, 'containers' | 'leftOut'> {
-  const whyNot = (guest: SurveyedGuest): string | null =>
-    exclusionReason(guest) ??
-    (guest.serves?.includes(backupStorage) === true
-      ? `it is the server of ${backupStorage}, so it cannot be restored from that storage; add it manually with another backup.storage`
-      : null);
+  const whyNot = (guest: SurveyedGuest): string | null => {
+    const served = [storage, ...further].find((id) => guest.serves?.includes(id));
+    return (
+      exclusionReason(guest) ??
+      (served === undefined
+        ? null
+        : `it is the server of ${served}, so it cannot be restored from that storage; add it manually with another backup.storage`)
+    );
+  };
   const sorted = surveyed.guests.toSorted((a, b) => a.vmid - b.vmid);
   const included = sorted.filter((guest) => whyNot(guest) === null);
   const nameOf = chooseGuestNames(included, names);

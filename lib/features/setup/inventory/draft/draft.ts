@@ -42,6 +42,7 @@ export interface DraftGuest {
 export interface DraftCanary {
   /** The canary as text: `ping:10.0.0.1`. */
   readonly canary: string;
+  readonly host?: string;
   readonly note: string;
   /** Why the canary did not respond, in which case it is commented out. Null: it responded. */
   readonly silent: string | null;
@@ -80,9 +81,15 @@ export interface NodeStorages {
   readonly storage: string;
   /** The substitute on each node that lacks it. */
   readonly onNodes?: Readonly<Record<string, string>> | undefined;
+  /** The substitute in other clusters. */
+  readonly inClusters?: Readonly<Record<string, string>> | undefined;
 }
 
 export interface StorageChoice extends NodeStorages {
+  /** For backups: the storages that follow `storage` in the list. */
+  readonly further?: readonly string[] | undefined;
+  /** For backups: the IDs of the whole list in the clusters where they differ. */
+  readonly idsIn?: Readonly<Record<string, readonly string[]>> | undefined;
   /** The guests that need other storages than the defaults, by vmid. */
   readonly byGuest?: ReadonlyMap<number, NodeStorages> | undefined;
   /** A reason to review the storage, or null. */

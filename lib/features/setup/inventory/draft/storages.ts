@@ -1,6 +1,6 @@
 /** Chooses the storages of a new inventory by what the guests use today. Free space only breaks ties. Pure. */
 import { diskContent } from '../../../../model/cluster/guest-kind.ts';
-import type { StorageView } from '../../../../model/cluster/storage.ts';
+import type { StorageDefinition, StorageView } from '../../../../model/cluster/storage.ts';
 import { exclusionReason } from './build.ts';
 import type { NodeStorages, StorageChoice, SurveyedCluster, SurveyedGuest } from './draft.ts';
 import { isValidName } from './names.ts';
@@ -52,16 +52,25 @@ export function storageCandidates(surveyed: SurveyedCluster, content: Content): 
     );
 }
 
-function includedGuests({ guests }: SurveyedCluster): SurveyedGuest[] {
+export function includedGuests({ guests }: SurveyedCluster): SurveyedGuest[] {
   return guests.filter((guest) => exclusionReason(guest) === null);
 }
 
-function isBackedUpTo(storage: string, { vmid }: SurveyedGuest, { jobs = [] }: SurveyedCluster): boolean {
+export function isBackedUpTo(
+  storage: string,
+  { vmid }: SurveyedGuest,
+  { jobs = [] }: SurveyedCluster,
+): boolean {
   return jobs.some((job) => job.enabled && job.storage === storage && job.guests.includes(vmid));
 }
 
-function freeBytes({ total, used }: StorageView): number {
+export function freeBytes({ total, used }: StorageView): number {
   return total === null ? 0 : Math.max(0, total - (used ?? 0));
+}
+
+/** Whether the storage is local to each node. `/var/lib/vz` is on the system disk, even if it is marked as shared. */
+export function isNodeLocalStorage({ shared, location }: StorageDefinition): boolean {
+  return !shared || location.path === '/var/lib/vz';
 }
 
 /** The file's placeholder when there is no storage to choose. */
@@ -203,7 +212,7 @@ export function storagesOfChoice(choice: StorageChoice): string[] {
     storage,
     ...Object.values(onNodes),
   ]);
-  return [...new Set(all)].filter((storage) => storage !== NO_STORAGE);
+  return [...new Set([...all, ...(choice.further ?? [])])].filter((storage) => storage !== NO_STORAGE);
 }
 
 /** The storages of guests that join an existing file. Each guest names its own, since that file's defaults may be others. */

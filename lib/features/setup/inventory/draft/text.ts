@@ -136,6 +136,7 @@ function nodes(draft: Draft): string {
 }
 
 function defaults({ backupStorage, restoreStorage }: Draft): string {
+  const { further = [], idsIn } = backupStorage;
   const value = {
     defaults: {
       interval: '10s',
@@ -143,7 +144,11 @@ function defaults({ backupStorage, restoreStorage }: Draft): string {
       recoveryThreshold: 2,
       cleanup: '7d',
       failback: 'original-vmid',
-      backup: { storage: backupStorage.storage, maxAge: '26h' },
+      backup: {
+        storage: further.length === 0 ? backupStorage.storage : [backupStorage.storage, ...further],
+        ...(idsIn === undefined ? {} : { storageIn: idsIn }),
+        maxAge: '26h',
+      },
       failover: {
         auto: false,
         proof: 'stopped',
@@ -168,8 +173,16 @@ function defaults({ backupStorage, restoreStorage }: Draft): string {
     at.inline(['defaults', 'failback'], 'a failback archives the original and takes its vmid');
     at.inline(
       ['defaults', 'backup', 'storage'],
-      reviewOr('storage that contains the backups', backupStorage.review),
+      reviewOr(
+        further.length === 0
+          ? 'storage that contains the backups'
+          : 'storages that contain the backups of these guests and of their copies',
+        backupStorage.review,
+      ),
     );
+    at.flow('defaults', 'backup', 'storage');
+    at.flow('defaults', 'backup', 'storageIn');
+    at.flow('defaults', 'failover', 'restoreStorageIn');
     at.inline(
       ['defaults', 'backup', 'maxAge'],
       'REVIEW: maximum data loss (RPO) without your confirmation; allow 26h for nightly backups',
@@ -215,8 +228,12 @@ function guests(draft: Draft): string {
   });
 }
 
-function restoreStorageKeys({ storage, onNodes }: NodeStorages): Record<string, unknown> {
-  return { restoreStorage: storage, ...(onNodes === undefined ? {} : { restoreStorageOn: onNodes }) };
+function restoreStorageKeys({ storage, onNodes, inClusters }: NodeStorages): Record<string, unknown> {
+  return {
+    restoreStorage: storage,
+    ...(onNodes === undefined ? {} : { restoreStorageOn: onNodes }),
+    ...(inClusters === undefined ? {} : { restoreStorageIn: inClusters }),
+  };
 }
 
 function guestEntry(guest: DraftGuest, { backupStorage, restoreStorage }: Draft): Record<string, unknown> {

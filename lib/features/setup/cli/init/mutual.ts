@@ -1,0 +1,145 @@
+/** Lets two stand-alone nodes protect each other, and tells how the second one gets its ProxWarden. */
+import { dirname, sep } from 'node:path';
+import { SYSTEM_DIRS } from '../../../../cli/directories.ts';
+import { onThisHost } from '../../../../cli/session.ts';
+import { printOut } from '../../../../cli/terminal/print.ts';
+import type { Inventory } from '../../../../model/inventory/inventory.ts';
+import { memberName, ownNode, peerOf } from '../../../../model/inventory/mutual.ts';
+import { FailedError, InputError } from '../../../../util/errors.ts';
+import { listed, shellWord } from '../../../../util/text.ts';
+import { hostIn } from '../../../../util/url.ts';
+import { secretLocations } from '../../install/secrets.ts';
+import { withKeptOnboot, withMutualPair, withOwnAutostart } from '../../inventory/edit-pair.ts';
+import { findEssentialGuests } from '../../observe/essential-guests.ts';
+import { connectCluster } from '../../../../cli/connect.ts';
+import { editInventoryFile, existingInventory } from './inventory-file.ts';
+import type { StandaloneNode } from './standalone-nodes.ts';
+import type { InitContext } from './types.ts';
+import { readRegularFile } from '../../../../util/read-file.ts';
+
+export const MUTUAL_PRICE =
+  "With ProxWarden on both nodes, each protects the other, and you confirm each failover. ProxWarden turns onboot off, and starts a node's guests itself after a boot. If the other node is down then, they wait until you confirm that it is off.";
+
+/** Why these two nodes cannot be a mutual pair; null: they can. */
+export async function mutualObstacle(
+  inventory: Inventory,
+  nodes: readonly StandaloneNode[],
+  { invocation }: InitContext,
+): Promise<InputError | null> {
+  const [first, second] = nodes.map(({ cluster, node }) => ({ cluster: cluster.name, node }));
+  if (first === undefined || second === undefined || Object.keys(inventory.clusters).length > 2)
+    return new InputError('the inventory of a mutual pair must contain two nodes and no other cluster', {
+      hint: 'choose another directory with `proxwarden init --output DIR`',
+    });
+  if (nodes.some(({ cluster }) => cluster.pair !== undefined))
+    return new InputError('the nodes are an automatic pair', {
+      hint: 'remove pair from the inventory first',
+    });
+  return ownNode(await onThisHost({ ...inventory, mutual: { nodes: [first, second] } }, invocation)) === null
+    ? new InputError(
+        `a mutual pair runs on the nodes, and this machine is neither ${first.cluster} nor ${second.cluster}`,
+        { hint: 'run `proxwarden init` on one of the nodes' },
+      )
+    : null;
+}
+
+/** Changes no file unless it can make all changes. */
+export async function setUpMutual(
+  inventory: Inventory,
+  nodes: readonly StandaloneNode[],
+  context: InitContext,
+): Promise<void> {
+  const kept = await chooseKeptGuests(inventory, nodes, context);
+  const texts = new Map<string, string>();
+  const edit = (file: string, what: string, change: (text: string) => string | null): void => {
+    const text = change(texts.get(file) ?? readRegularFile(file).bytes.toString('utf8'));
+    if (text === null)
+      throw new FailedError(`cannot add ${what} to ${file}; nothing was changed`, {
+        hint: 'add it manually, then run `proxwarden init --pair mutual`',
+      });
+    texts.set(file, text);
+  };
+  const guests = Object.values(inventory.guests);
+  for (const { name, file } of nodes.map(({ cluster }) => cluster)) {
+    const own = guests.filter(({ cluster }) => cluster === name);
+    if (!own.some(({ failover }) => failover.autostart === 'proxwarden'))
+      edit(file, '`defaults.failover.autostart: proxwarden`', (text) => withOwnAutostart(text, name));
+  }
+  for (const { name, file } of guests.filter((guest) => kept.includes(guest.name)))
+    edit(file, `\`failover: { autostart: pve, returnRisk: accepted }\` for ${name}`, (text) =>
+      withKeptOnboot(text, name),
+    );
+  const clusters = nodes.map(({ cluster }) => cluster.name);
+  if (inventory.mutual === undefined)
+    edit(nodes.at(-1)?.cluster.file ?? '', '`pair`', (text) => withMutualPair(text, clusters));
+  for (const [file, text] of texts) editInventoryFile(file, () => text);
+  context.log(
+    `${listed(clusters)} are now a mutual pair.${kept.length === 0 ? '' : ` onboot stays on for ${listed(kept, 10)}.`}`,
+  );
+}
+
+async function chooseKeptGuests(
+  { guests }: Inventory,
+  nodes: readonly StandaloneNode[],
+  { asker, flags, invocation, log }: InitContext,
+): Promise<string[]> {
+  const open = Object.values(guests).filter(
+    ({ mode, failover }) => mode === 'protect' && failover.returnRisk !== 'accepted',
+  );
+  if (open.length === 0) return [];
+  const connections = await Promise.all(
+    nodes.map(async (node) => ({ ...node, ...(await connectCluster(node.cluster, invocation)) })),
+  );
+  const proposed = await findEssentialGuests(open, connections, invocation).finally(() =>
+    Promise.all(connections.map(({ api }) => api.close())),
+  );
+  log(
+    '\nA router or a name server should start without waiting. Such a guest can keep onboot=1, with `returnRisk: accepted`. It then runs twice if its node boots after its failover, until ProxWarden stops the old copy.',
+  );
+  for (const { name, role } of proposed) log(`  ${name} appears to be a ${role}`);
+  const usual = proposed.map(({ name }) => name);
+  if (asker === null || flags.yes) return usual;
+  const names = open.map(({ name }) => name);
+  for (;;) {
+    const answer = await asker.ask('Which guests keep onboot=1?', usual.join(', ') || 'none');
+    const chosen = answer === 'none' ? [] : answer.split(/[\s,]+/).filter((word) => word !== '');
+    if (chosen.every((name) => names.includes(name))) return chosen;
+    log(`Enter some of ${listed(names, 20)}, or none.`);
+  }
+}
+
+/**
+ * On a node of a mutual pair, prints the command that gives the other node this inventory and starts its service. The
+ * secrets travel in files, through SSH.
+ */
+export async function tellOtherNode(context: InitContext): Promise<void> {
+  const { io } = context.invocation;
+  const inventory = existingInventory(context);
+  const own = inventory === null ? null : ownNode(await onThisHost(inventory, context.invocation));
+  const peer = inventory === null || own === null ? null : peerOf(inventory, own.cluster);
+  if (inventory === null || own === null || peer === null) return;
+  const name = memberName(inventory, peer.cluster);
+  printOut(
+    io,
+    `\nTo give ${name} this inventory, install the same version of ProxWarden there, and run on ${name} as root:`,
+  );
+  io.out(`  ${joinCommand(inventory, own.cluster)}`);
+}
+
+function joinCommand(inventory: Inventory, from: string): string {
+  const { dir } = inventory;
+  const host = hostIn(inventory.clusters[from]?.endpoints[0] ?? '').replace(/^[^[].*:.*/, '[$&]');
+  const root = dirname(SYSTEM_DIRS.inventory);
+  const paths = new Set(
+    [dir, ...secretLocations(inventory).files]
+      .map((path) => (path.startsWith(root + sep) ? root : path))
+      .filter((path) => !path.startsWith(dir + sep)),
+  );
+  return [
+    ...[...paths].flatMap((path) => [
+      ...(path === root ? [] : [`mkdir -p ${shellWord(dirname(path))}`]),
+      `scp -rp ${shellWord(`root@${host}:${path}`)} ${shellWord(dirname(path) + sep)}`,
+    ]),
+    `proxwarden install${dir === SYSTEM_DIRS.inventory ? '' : ` --inventory ${shellWord(dir)}`}`,
+  ].join(' && ');
+}

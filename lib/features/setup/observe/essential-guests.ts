@@ -1,0 +1,49 @@
+/** Finds the guests without which a home has no network: its router and its name servers. */
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import type { Runtime } from '../../../model/runtime.ts';
+import type { PveReads } from '../../../pve/api.ts';
+import { machineAt, readGuestAddresses } from '../../doctor/observe/network.ts';
+
+export interface EssentialGuest {
+  readonly name: string;
+  readonly role: 'router' | 'name server';
+}
+
+/** A VM without a guest agent shows no address, so its name is the only hint. */
+const ROUTER = /opnsense|pfsense|openwrt|vyos|ipfire|routeros|router|firewall/;
+const NAME_SERVER = /pi-?hole|adguard|unbound|technitium|(?:^|-)dns\d*(?:-|$)/;
+const DNS_PORT = 53;
+
+/** Those of `guests` that start at boot. Throws PveError. */
+export async function findEssentialGuests(
+  guests: readonly ProtectedGuest[],
+  nodes: readonly {
+    readonly cluster: { readonly name: string };
+    readonly node: string;
+    readonly api: PveReads;
+  }[],
+  { runtime, signal }: { readonly runtime: Pick<Runtime, 'route'>; readonly signal: AbortSignal },
+): Promise<EssentialGuest[]> {
+  const gateways = new Set<string>();
+  const machines: { guest: ProtectedGuest; addresses: readonly string[]; macs: readonly string[] }[] = [];
+  for (const { cluster, node, api } of nodes) {
+    for (const gateway of (await api.survey.nodeNetwork(node, { signal })).gateways) gateways.add(gateway);
+    for (const view of (await api.resources({ signal })).guests) {
+      const guest = guests.find((each) => each.cluster === cluster.name && each.vmid === view.vmid);
+      if (guest === undefined) continue;
+      const { facts, networks } = await api.survey.config(node, view, { signal });
+      for (const gateway of networks.flatMap((network) => network.gateways)) gateways.add(gateway);
+      const addresses = await readGuestAddresses(api, view, facts, { signal });
+      if (facts.onboot) machines.push({ guest, addresses, macs: facts.macs });
+    }
+  }
+  const routers = await Promise.all([...gateways].map((gateway) => machineAt(gateway, machines, runtime)));
+  return machines.flatMap((machine): EssentialGuest[] => {
+    const { name, checks } = machine.guest;
+    if (routers.includes(machine) || ROUTER.test(name)) return [{ name, role: 'router' }];
+    const servesNames = checks.some(
+      (check) => check.kind === 'dns' || (check.kind === 'tcp' && check.port === DNS_PORT),
+    );
+    return servesNames || NAME_SERVER.test(name) ? [{ name, role: 'name server' }] : [];
+  });
+}
