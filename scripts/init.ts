@@ -97,6 +97,7 @@ export const init = defineCommand({
         default: false,
         describe: 'only install the boot hold through the root shell, or print the command for it',
       })
+      .option('frequent-backups', { type: 'boolean', describe: 'only set up the five-minute backup job' })
       .option('pair', {
         choices: ['automatic', 'manual', 'mutual'] as const,
         describe:
@@ -106,7 +107,7 @@ export const init = defineCommand({
         type: 'boolean',
         default: false,
         describe:
-          'only print the commands that create the user and token on a node (or those for --rights or --boot-hold)',
+          'only print the commands that create the user and token on a node (or those for --rights, --boot-hold or --frequent-backups)',
       })
       .option('dry-run', {
         type: 'boolean',

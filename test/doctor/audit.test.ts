@@ -38,8 +38,8 @@ test('lists guests that stay down first, with the cause and the fix', async () =
 No protected guest runs on pve2 and pve3.
 ct5 and ct6 would stay down if their nodes failed now.
 Downtime is detection (polls and nodeGrace) or your response, plus queuing,
-restore and start. Max loss is the longest gap between scheduled backups, or the
-age of the backup if that is greater.
+restore and start. Max loss is the longest gap between backups, or the age of
+the backup if that is greater.
 Downtime is counted until the copy runs; the startup time of its service is
 untested.`,
   );
@@ -66,8 +66,8 @@ No protected guest runs on pve2 and pve3.
 Every protected guest would recover if its node failed; 4 would wait for you
 first.
 Downtime is detection (polls and nodeGrace) or your response, plus queuing,
-restore and start. Max loss is the longest gap between scheduled backups, or the
-age of the backup if that is greater.
+restore and start. Max loss is the longest gap between backups, or the age of
+the backup if that is greater.
 Restore times are unknown. Run \`proxwarden drill NAME\` to measure them.`,
   );
   assert.equal(

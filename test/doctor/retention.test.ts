@@ -8,7 +8,7 @@ import type { DoctorFinding } from '../../lib/features/doctor/decide/facts.ts';
 import type { RetentionPolicy } from '../../lib/model/inventory/inventory.ts';
 import { parseBackupResults } from '../../lib/observe/backups/backup-results.ts';
 import { visit, type Patient } from './clinic.ts';
-import { saved } from './plants.ts';
+import { saved, yaml } from './plants.ts';
 import { fc } from '../seeded.ts';
 
 const HOUR_MS = 3_600_000;
@@ -143,7 +143,12 @@ test('suggests one command that runs the job more often, and states the cost', a
 });
 
 test('for a backup server, mentions deduplication and advises checking its prune jobs first', async () => {
-  const [step] = await steps((p) => saved(p, { server: true }));
+  // Without that mode, these guests would be offered the five-minute job.
+  const onServer = (p: Patient): void => {
+    saved(p, { server: true });
+    yaml(p, 'storage: nas', 'storage: nas, mode: suspend');
+  };
+  const [step] = await steps(onServer);
   const advice =
     "back up every hour; this is cheap because a backup server stores only changes (at most 4 s per run). ProxWarden cannot see the server's prune jobs, so first check that they keep 24 hourly backups (keep-hourly)";
   assert.equal(step?.fix, `${advice}. The command excludes standbys and test copies`);
@@ -151,7 +156,7 @@ test('for a backup server, mentions deduplication and advises checking its prune
     `pvesh set /cluster/backup/nightly --schedule '*:00' --prune-backups keep-hourly=24,keep-daily=7 --pbs-change-detection-mode metadata ${EXCLUDE}`,
   ]);
   const [alone] = await steps((p) => {
-    saved(p, { server: true });
+    onServer(p);
     p.world = { ...p.world, jobs: [{ id: 'nightly', storage: 'nas', schedule: '21:00' }] };
   });
   assert.equal(alone?.fix, `${advice}, then set the job's schedule to \`*:00\` (Datacenter → Backup)`);

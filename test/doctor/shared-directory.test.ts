@@ -37,7 +37,7 @@ test('on a backup server the commands create a namespace, and keep the encryptio
   const [first] = await found([{ ...PBS, encryptionKey: 'aa:bb' }, PBS]);
   assert.deepEqual(first?.commands.slice(0, 2), [
     'proxmox-backup-client namespace create pve1 --repository root@pam@pbs.invalid:nas',
-    'pvesm add pbs nas-pve1 --server pbs.invalid --datastore nas --username pve@pbs --namespace pve1 --encryption-key /etc/pve/priv/storage/nas.enc --password',
+    'pvesm add pbs nas-pve1 --server pbs.invalid --datastore nas --username pve@pbs --namespace pve1 --encryption-key /etc/pve/priv/storage/nas.enc --password < /etc/pve/priv/storage/nas.pw',
   ]);
 });
 

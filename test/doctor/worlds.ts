@@ -1,4 +1,5 @@
 import type { StorageSpec } from '../../lib/lab/spec.ts';
+import { onBackupServer, withFrequentJob } from './frequent.ts';
 import { emptyGuestState } from '../../lib/model/state/state.ts';
 import { healthyInventory, healthyWorld } from './clinic.ts';
 import { GUESTS } from './guests.ts';
@@ -27,6 +28,17 @@ function runs(seconds: number): number[] {
 /** Notes, and faults that cannot be combined with the others because they need another cluster size or access. */
 export const WORLDS: readonly Fault[] = [
   ['backup-more-often', (p) => saved(p)],
+  ['backup-five-minutes', onBackupServer],
+  ['backup-gap', (p) => withFrequentJob(p, { ages: [40, 45] })],
+  [
+    'backup-job-costly',
+    (p) => {
+      withFrequentJob(p);
+      p.world = { ...p.world, vms: [{ vmid: 900, node: 'pve1', hostname: 'spare', running: false }] };
+    },
+    'unlisted',
+  ],
+  ['backup-history-short', (p) => withFrequentJob(p, { job: { prune: { 'keep-last': 7 } } })],
   ['only-runs', (p) => yaml(p, "http: 'http://10.0.0.104/'", 'runs: true')],
   ['state-volatile', (p) => fs(p, { kind: 'volatile', type: 'overlay' })],
   ['state-shared', (p) => fs(p, { kind: 'shared', type: 'nfs4' })],

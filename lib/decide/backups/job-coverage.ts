@@ -3,6 +3,11 @@ import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { BackupJob, JobChange } from '../../model/cluster/storage.ts';
 import type { Copy } from '../../model/decision.ts';
+import { isFrequentStorage } from '../../model/cluster/frequent-storage.ts';
+import { standbyVmids } from '../../model/copies/standby.ts';
+import { groupBy } from '../../util/lists.ts';
+import { listed } from '../../util/text.ts';
+import { copyVmids } from '../copies/clusters-and-vmids.ts';
 import { lowestEpochOf } from '../copies/next-copy.ts';
 import { backupStoragesIn, storageInCluster } from '../../model/inventory/backup-storages.ts';
 
@@ -35,19 +40,48 @@ export function findUncoveredCopies(
   jobs: readonly BackupJob[],
 ): ReadonlyMap<string, UncoveredCopy> {
   const enabled = jobs.filter((job) => job.enabled);
-  const gaps = copies.flatMap((copy) => coverageGapOf(copy, enabled) ?? []);
+  const gaps = copies.flatMap((copy) => coverageGapsOf(copy, enabled));
+  const commandOf = ({ guest, copy, job }: CoverageGap): string =>
+    coverageCommand(
+      { ...job, storage: job.storage ?? storageInCluster(guest, copy.cluster, guest.backup.storage) },
+      gaps.filter((gap) => gap.job === job).map((gap) => gap.copy.vmid),
+    );
   return new Map(
-    gaps.map(({ guest, copy, job, known }) => [
-      guest.name,
-      {
-        what: `no backup job covers ${guestLabel(copy)}, the current copy of ${guest.name}; ${job.id} covers ${guestLabel({ ...copy, vmid: known })}`,
-        command: coverageCommand(
-          { ...job, storage: job.storage ?? storageInCluster(guest, copy.cluster, guest.backup.storage) },
-          gaps.filter((gap) => gap.job === job).map((gap) => gap.copy.vmid),
-        ),
-      },
+    [...groupBy(gaps, ({ guest }) => guest.name)].map(([name, own]) => [
+      name,
+      { what: gapText(own, enabled), command: own.map(commandOf).join(' && ') },
     ]),
   );
+}
+
+function gapText(gaps: readonly CoverageGap[], enabled: readonly BackupJob[]): string {
+  const [first] = gaps;
+  if (first === undefined) return '';
+  const { guest, copy, job, known } = first;
+  const label = `${guestLabel(copy)}, the current copy of ${guest.name}`;
+  return jobsCovering(copy, enabled).length === 0
+    ? `no backup job covers ${label}; ${job.id} covers ${guestLabel({ ...copy, vmid: known })}`
+    : `${label}, is missing from the backup job ${listed(gaps.map((gap) => gap.job.id))}`;
+}
+
+/** The five-minute job and the regular ones don't replace each other: one has the newest data, the others the history. */
+function coverageGapsOf({ guest, copy }: GuestWithCopy, enabled: readonly BackupJob[]): CoverageGap[] {
+  const regular = coverageGapOf(
+    { guest, copy },
+    enabled.filter(({ storage }) => !isFrequentStorage(storage)),
+  );
+  // The five-minute job excludes all vmids of a guest that it leaves out, and the standby vmids of the others.
+  const known =
+    copy.cluster === guest.cluster ? guest.vmid : (copyVmids(guest, copy.cluster)[0] ?? copy.vmid);
+  const frequent = enabled.filter(
+    ({ storage, excluded = [], node = copy.node }) =>
+      isFrequentStorage(storage) &&
+      node === copy.node &&
+      standbyVmids(guest.vmid).includes(copy.vmid) &&
+      excluded.includes(copy.vmid) &&
+      !excluded.includes(known),
+  );
+  return [...(regular === null ? [] : [regular]), ...frequent.map((job) => ({ guest, copy, job, known }))];
 }
 
 /** Jobs of deleted guests cover nothing, so the vmids have to exist as well. */
@@ -94,7 +128,10 @@ function coveredVmids({ guests, vmids }: BackupJob): number[] {
 }
 
 function coverageCommand(job: BackupJob, vmids: readonly number[]): string {
-  const change = job.node === undefined ? extendJob(job, vmids) : companionJob(job, vmids);
+  const change =
+    job.node === undefined || isFrequentStorage(job.storage)
+      ? extendJob(job, vmids)
+      : companionJob(job, vmids);
   if (change !== null) return jobCommand(change);
   if (job.pool !== null) return `pvesh set /pools --poolid ${job.pool} --vms ${vmids.join(',')}`;
   return `pvesh get /cluster/backup/${job.id}`;

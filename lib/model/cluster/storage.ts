@@ -140,7 +140,12 @@ export interface StorageLocation {
   readonly mountPoint?: string | undefined;
   /** What a second storage needs to reach the same Proxmox Backup Server. No secrets. */
   readonly pbs?: Readonly<
-    Partial<Record<'datastore' | 'username' | 'fingerprint' | 'port', string | undefined>>
+    Partial<
+      Record<
+        'datastore' | 'username' | 'fingerprint' | 'port' | 'nodes' | 'master-pubkey',
+        string | undefined
+      >
+    >
   >;
 }
 

@@ -14,6 +14,7 @@ import type { ObserveInput } from '../input.ts';
 import { addStorageHosts } from './storage-hosts.ts';
 import { nextToInspect, RECENT_BACKUPS } from '../../decide/backups/to-inspect.ts';
 import { backupStoragesIn, hasSeveralStorages } from '../../model/inventory/backup-storages.ts';
+import { isFrequentStorage } from '../../model/cluster/frequent-storage.ts';
 import { groupBy } from '../../util/lists.ts';
 
 /**
@@ -112,7 +113,8 @@ async function listBackups(
           );
         },
         damaged: state.damagedBackups,
-        hasAlternatives,
+        // The other storages are likely to have much older backups, so this one gets its full time.
+        hasAlternatives: hasAlternatives && !isFrequentStorage(storage),
         signal,
       });
       if (problem !== null) {

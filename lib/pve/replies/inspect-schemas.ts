@@ -80,6 +80,8 @@ export const StorageDefinitionsReply = listOf(
     username: omitted(text),
     fingerprint: omitted(text),
     port: omitted(text),
+    nodes: omitted(text),
+    'master-pubkey': omitted(text),
   }),
 );
 

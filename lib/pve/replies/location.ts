@@ -9,7 +9,10 @@ export function locationOf(definition: z.infer<typeof StorageDefinitionsReply>[n
   const { type, server, path, share, subdir = '', datastore, username, fingerprint, port } = definition;
   if (type === 'pbs') {
     const directory = posix.join(datastore ?? '', definition.namespace ?? '');
-    return { directory, ...present({ server }), pbs: present({ datastore, username, fingerprint, port }) };
+    const { storage, nodes, 'master-pubkey': hasMasterKey } = definition;
+    const masterKey = hasMasterKey && `/etc/pve/priv/storage/${storage}.master.pem`;
+    const pbs = present({ datastore, username, fingerprint, port, nodes, 'master-pubkey': masterKey });
+    return { directory, ...present({ server }), pbs };
   }
   const root = definition.export ?? share ?? path ?? '';
   const directory = posix.join(root, subdir, definition['content-dirs']?.backup ?? 'dump', '.');

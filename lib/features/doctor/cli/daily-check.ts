@@ -1,6 +1,12 @@
 /** Runs the `doctor` checks once a day during check-and-failover, to report lost protection before it is needed. */
+import { isDeepStrictEqual } from 'node:util';
 import { isQuietRun, type RunResult } from '../../../act/check-and-failover.ts';
 import { recheckTime } from '../../../decide/nodes/recheck-after-return.ts';
+import {
+  frequentJobStorages,
+  nextStorageWrites,
+  withStallsChecked,
+} from '../decide/backups/stalled-storages.ts';
 import { earlyWarnings } from '../decide/early-warnings.ts';
 import { withoutSuspensions } from '../decide/predictions/consequences.ts';
 import { messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
@@ -25,11 +31,20 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
   const hasFindings =
     (ahead?.found.length ?? 0) > 0 || Object.values(ahead?.ifNodeDies ?? {}).includes('blocked');
   const recheckAt = recheckTime(result.state, now);
+  const known = result.state.storageWrites ?? {};
+  const writes = nextStorageWrites(known, Object.keys(known), result.observation, now);
+  const checked = withStallsChecked(writes, now);
   const isDue =
     ahead !== null &&
-    (Math.abs(now - ahead.at) >= (hasFindings ? RETRY_MS : DAY_MS) || now >= (recheckAt ?? Infinity));
+    (!isDeepStrictEqual(writes, checked) ||
+      Math.abs(now - ahead.at) >= (hasFindings ? RETRY_MS : DAY_MS) ||
+      now >= (recheckAt ?? Infinity));
   // A broken inventory has already been reported.
-  if (!isDue || inventory.standIn !== undefined || !isQuietRun(result)) return result.state;
+  const checksNow = isDue && inventory.standIn === undefined && isQuietRun(result);
+  const storageWrites = checksNow ? checked : writes;
+  if (!isDeepStrictEqual(storageWrites, known))
+    await state.update((s) => void (s.storageWrites = storageWrites));
+  if (!checksNow) return result.state;
   try {
     const input = { inventory, stateDir: state.dir, cluster: undefined, only: undefined };
     const { facts, diagnosis } = await runDiagnosis(input, invocation);
@@ -41,9 +56,9 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
     // No prediction is possible for a guest that is down, so earlier findings are kept until it recovers.
     if (result.decisions.some(({ verdict }) => verdict.kind === 'unhealthy'))
       found.push(...ahead.found.filter(({ key }) => found.every((candidate) => candidate.key !== key)));
-    const known = new Set(ahead.found.map(({ key }) => key));
+    const reported = new Set(ahead.found.map(({ key }) => key));
     for (const { key, title, text } of found)
-      if (!known.has(key))
+      if (!reported.has(key))
         reporter.report({
           kind: 'note',
           level: 'warn',
@@ -55,7 +70,11 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
         .filter(({ event }) => event === 'node-dies')
         .map(({ container, outcome }) => [container, outcome]),
     );
-    const after = await state.update((s) => void (s.ahead = { at: now, found, ifNodeDies }));
+    const watched = nextStorageWrites(checked, frequentJobStorages(facts), facts.observation, now);
+    const after = await state.update((s) => {
+      s.ahead = { at: now, found, ifNodeDies };
+      if (!isDeepStrictEqual(watched, checked)) s.storageWrites = watched;
+    });
     return await reportTrialWeek(session, after);
   } catch (error) {
     rethrowUnlessExpected(error, invocation.signal);

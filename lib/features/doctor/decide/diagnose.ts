@@ -18,6 +18,8 @@ import { checkStandbys } from './guests/standbys.ts';
 import type { DoctorFacts, DoctorFinding, FindingLevel, Subject } from './facts.ts';
 import { checkFences } from './cluster/fences.ts';
 import { buildDoctorContext, type ClusterContext, type DoctorContext } from './context.ts';
+import { checkBackupGaps } from './backups/backup-gaps.ts';
+import { checkFrequentJobs } from './backups/frequent-jobs.ts';
 import { checkBackupFrequency } from './backups/backup-frequency.ts';
 import { restoreStoragesIn } from '../../../decide/copies/clusters-and-vmids.ts';
 import { checkStoragesAndTargets, usableTargets } from './guests/storages-and-targets.ts';
@@ -78,6 +80,8 @@ export function diagnose(inventory: Inventory, facts: DoctorFacts, only?: Readon
     ...checkSharedDirectories(context),
     ...checkBackups(context),
     ...checkBackupFrequency(context),
+    ...checkFrequentJobs(context),
+    ...checkBackupGaps(context),
     ...checkDrills(context),
     ...checkStandbys(context),
   ]

@@ -28,6 +28,9 @@ const EXPIRY_FINDINGS: readonly FindingId[] = [
   'canary-silent',
   'drill-failed',
   'backup-directory-shared',
+  'backup-gap',
+  'backup-job-costly',
+  'backup-history-short',
 ];
 
 /** Creates one entry per problem, however many guests it affects. */

@@ -287,6 +287,10 @@ export const FINDINGS = {
   'backup-job-elsewhere': ['warn', 'the backup job writes to another storage'],
   'backup-job-rare': ['warn', 'the backup job runs less often than backup.maxAge requires'],
   'backup-more-often': ['note', 'more frequent backups would reduce data loss at little cost'],
+  'backup-five-minutes': ['note', 'a backup job every five minutes would cost little'],
+  'backup-gap': ['warn', 'the gap between backups is much longer than their schedule'],
+  'backup-job-costly': ['warn', 'a frequent backup job reads a whole guest in every run'],
+  'backup-history-short': ['warn', 'the retention of a frequent backup job covers less than a day'],
   'backup-job-prunes': ['warn', 'only one backup is kept, so a bad one can replace the last good one'],
   'backup-job-not-copies': ['note', 'the backup job selects vmids or a node, so it would miss a copy'],
 } as const satisfies Record<string, readonly [FindingLevel, string]>;

@@ -30,6 +30,7 @@ interface InitArgs extends Omit<CommonArgs, 'dryRun'>, Omit<InitFlags, 'ports'> 
   readonly output: string | undefined;
   readonly rights: boolean;
   readonly bootHold: boolean;
+  readonly frequentBackups: boolean | undefined;
   readonly print: boolean;
 }
 
@@ -49,6 +50,18 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
   const tellPeer = async (): Promise<void> => {
     if (!args.json && !args.dryRun) await tellOtherNode(context);
   };
+  if (args.frequentBackups === true) {
+    if (
+      args.rights ||
+      args.bootHold ||
+      args.auto ||
+      (args.pair ?? args.peer ?? args.cluster ?? args.endpoint[0]) !== undefined
+    )
+      throw new InputError('--frequent-backups is a separate step for the whole inventory: run it by itself');
+    await (await import('./init/frequent-backups.ts')).setUpFrequentBackups(context, args.print);
+    if (!args.print) await tellPeer();
+    return EXIT.ok;
+  }
   if (args.peer !== undefined && (args.rights || args.bootHold || args.print || args.pair === 'automatic'))
     throw new InputError(
       '--rights, --boot-hold, --print and --pair automatic are later steps: run them without --peer',

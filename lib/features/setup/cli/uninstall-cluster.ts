@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { BlockedError, InputError } from '../../../util/errors.ts';
 import { earlierDelay, restoreOnbootDelay } from '../install/onboot-delay.ts';
-import { isCreatedByInit } from '../install/backup-job.ts';
+import { keptBackupsText } from '../install/kept-backups.ts';
 import {
   forgetCreatedResources,
   readCreatedResources,
@@ -91,11 +91,7 @@ export async function uninstallFromCluster(context: UninstallContext): Promise<r
     const delay = await restoreOnbootDelay(root, name, context);
     const removed = [...(await removeCreatedResources(root, createdHere, signal)), ...holds, ...delay];
     forgetCreatedResources(stateDir, runtime.clock, name);
-    // The job is kept because the operator's backups depend on it.
-    for (const { id } of (await root.inspect.backupJobs({ signal })).filter(isCreatedByInit))
-      log(
-        `The backup job ${id} is kept, because it backs up your guests. To delete it, run \`pvesh delete /cluster/backup/${id}\` on a node.`,
-      );
+    for (const line of await keptBackupsText(root, signal)) log(line);
     return removed;
   });
 }

@@ -10,7 +10,10 @@ import { formatDuration, formatSize } from '../../../../util/units.ts';
 import { exclusionsForJob } from './needless-backups.ts';
 import type { LastBackupResult } from '../../../../model/cluster/storage.ts';
 import type { DoctorFinding } from '../facts.ts';
-import { finding, type ClusterContext, type DoctorContext } from '../context.ts';
+import { finding, type ClusterContext, type DoctorContext, type GuestContext } from '../context.ts';
+import { offerFrequentBackups } from './frequent-advice.ts';
+import { typeOf } from './frequent-cost.ts';
+import { hasFrequentJob, planFrequentBackups } from './frequent-plan.ts';
 import { maxRetainedCount, retentionPolicyOf, retentionFor, retentionText } from './retention.ts';
 import { longestScheduleGap, runsOfWeek } from './schedule.ts';
 import { writesToBackupStorage } from '../../../../decide/backups/job-coverage.ts';
@@ -21,11 +24,20 @@ const INTERVAL_HOURS = [1, 2, 4, 6, 12];
 /** The maximum share of a node's time, and of a storage's free space, that backups may use. */
 const [BUSY, ROOM] = [1 / 10, 1 / 4];
 
-export function checkBackupFrequency({ clusters }: DoctorContext): DoctorFinding[] {
-  return clusters.flatMap((cluster) =>
+/** The five-minute job comes first. Other guests can have their job run more often. */
+export function checkBackupFrequency(context: DoctorContext): DoctorFinding[] {
+  const plan = planFrequentBackups(context);
+  const isServed = (subject: GuestContext): boolean =>
+    plan.gaining.includes(subject) || hasFrequentJob(context, subject);
+  const moreOften = context.clusters.flatMap((cluster) =>
     (cluster.facts.jobs ?? []).flatMap((job) => {
-      const names = guestsOf(cluster, job);
-      const step = names.length === 0 ? null : proposeSchedule(cluster, job);
+      const guests = guestsOf(cluster, job);
+      const names = guests.filter((subject) => !isServed(subject)).map(({ guest }) => guest.name);
+      // Each run would make the five-minute job read the whole disks of its VMs.
+      const isHarmful =
+        typeOf(cluster, job.storage) === 'pbs' &&
+        guests.some((subject) => subject.at?.type === 'qemu' && isServed(subject));
+      const step = names.length === 0 || isHarmful ? null : proposeSchedule(cluster, job);
       if (step === null) return [];
       const about = { cluster: cluster.name, kind: 'cluster', name: cluster.name } as const;
       const text = `job ${job.id} leaves up to ${formatDuration(step.gapMs)} between backups of ${listed(names)}, so a node failure could lose that much data`;
@@ -39,17 +51,17 @@ export function checkBackupFrequency({ clusters }: DoctorContext): DoctorFinding
       ];
     }),
   );
+  return [...offerFrequentBackups(plan), ...moreOften];
 }
 
 /** The job's guests whose failovers restore from the storage that the job writes to. */
-function guestsOf({ containers, name }: ClusterContext, job: BackupJob): string[] {
-  return containers.flatMap(({ guest, at, isProtected }) =>
-    isProtected &&
-    at?.cluster === name &&
-    job.guests.includes(at.vmid) &&
-    writesToBackupStorage(job, guest, name)
-      ? [guest.name]
-      : [],
+function guestsOf({ containers, name }: ClusterContext, job: BackupJob): GuestContext[] {
+  return containers.filter(
+    ({ guest, at, isProtected }) =>
+      isProtected &&
+      at?.cluster === name &&
+      job.guests.includes(at.vmid) &&
+      writesToBackupStorage(job, guest, name),
   );
 }
 

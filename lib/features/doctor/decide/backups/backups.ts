@@ -1,4 +1,5 @@
 /** Checks that each guest has a usable backup, and a job that keeps creating new ones. Pure. */
+import { isFrequentStorage } from '../../../../model/cluster/frequent-storage.ts';
 import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
 import type { BackupJob, Retention } from '../../../../model/cluster/storage.ts';
 import { noBackupsAdvice } from './empty-list-advice.ts';
@@ -170,7 +171,7 @@ function checkBackupJobs(
   const covering = facts.jobs.filter((job) => job.guests.includes(at.vmid));
   const enabled = covering.filter((job) => job.enabled);
   const fix = 'Datacenter → Backup';
-  if (enabled.length === 0 && covering.length === 0 && gap !== undefined)
+  if (gap !== undefined && (enabled.length > 0 || covering.length === 0))
     return [
       finding('backup-job-missing', about, gap.what, `add the guest to that job (${fix}), or run:`, [
         gap.command,
@@ -208,7 +209,11 @@ function checkBackupJobs(
   return [
     ...checkFrequency(onStorage, backup.maxAgeMs, about),
     ...checkRetention(facts.storages ?? [], onStorage, about),
-    ...checkJobSelection(onStorage, about),
+    // The five-minute job follows copies, but keeps their backups for a week only.
+    ...checkJobSelection(
+      onStorage.filter(({ storage }) => !isFrequentStorage(storage)),
+      about,
+    ),
   ];
 }
 
@@ -273,7 +278,7 @@ function checkJobSelection(jobs: readonly BackupJob[], about: Subject): DoctorFi
         'use a job for all guests on all nodes, or run the command that ProxWarden reports after the failover',
       ),
     ];
-  return jobs.every((job) => job.byVmid)
+  return jobs.length > 0 && jobs.every((job) => job.byVmid)
     ? [
         finding(
           'backup-job-not-copies',

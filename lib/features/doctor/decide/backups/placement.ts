@@ -15,19 +15,25 @@ export function survivingStorages(
   inventory: Inventory,
   facts: DoctorFacts,
   guest: ProtectedGuest,
-  { cluster, node }: Target,
+  place: Target,
 ): readonly string[] {
-  const all = backupStoragesIn(guest, cluster);
+  const all = backupStoragesIn(guest, place.cluster);
   if (!hasSeveralStorages(guest)) return all;
+  const isLost = storageFailsWithNode(inventory, facts, place);
+  return all.filter((id) => !isLost(id));
+}
+
+/** Returns a test for the storages of the node's cluster. */
+export function storageFailsWithNode(
+  inventory: Inventory,
+  facts: DoctorFacts,
+  { cluster, node }: Target,
+): (storage: string) => boolean {
   const lost = lossesWithNode(inventory, facts, { cluster, node });
   const views = facts.observation.clusters[cluster]?.storages ?? [];
-  return all.filter(
-    (id) =>
-      !lost.some((loss) => loss.kind === 'storage' && loss.cluster === cluster && loss.name === id) &&
-      !views.some(
-        (s) => s.storage === id && s.node === node && (!s.shared || s.host === `${cluster}/${node}`),
-      ),
-  );
+  return (id) =>
+    lost.some((loss) => loss.kind === 'storage' && loss.cluster === cluster && loss.name === id) ||
+    views.some((s) => s.storage === id && s.node === node && (!s.shared || s.host === `${cluster}/${node}`));
 }
 
 export function checkBackupPlacement(

@@ -1,6 +1,6 @@
 /** Plans the retention for a backup job that will run more often, so that it still covers the same periods. Pure. */
 import type { RetentionPolicy } from '../../../../model/inventory/inventory.ts';
-import type { Retention } from '../../../../model/cluster/storage.ts';
+import type { BackupJob, Retention, StorageDefinition } from '../../../../model/cluster/storage.ts';
 import { retainingRules } from '../../../../decide/backups/prune.ts';
 
 const HOUR_MS = 3_600_000;
@@ -21,6 +21,11 @@ export function retentionPolicyOf(rules: Retention): RetentionPolicy | null {
     yearly: count('yearly'),
   };
   return rules['keep-all'] === 1 || maxRetainedCount(keep) === 0 ? null : keep;
+}
+
+/** The retention that a job applies: its own, else that of its storage. */
+export function jobRetention(job: BackupJob, storages: readonly StorageDefinition[]): RetentionPolicy | null {
+  return retentionPolicyOf(job.retention ?? storages.find((s) => s.storage === job.storage)?.retention ?? {});
 }
 
 /** The maximum number of backups retained per guest. */

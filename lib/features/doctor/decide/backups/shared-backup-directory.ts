@@ -75,8 +75,10 @@ export function addStorageCommands(storage: StorageDefinition, id: string, name:
     namespace: namespaceOf(directory, name),
     'encryption-key': key,
   }).flatMap(([option, value]) => (value === undefined ? [] : [`--${option} ${shellWord(value)}`]));
-  // Without a value, pvesm asks for the password.
-  return [`pvesm add pbs ${id} ${options.join(' ')} --password`];
+  // Without a value, pvesm reads the password from its input.
+  return [
+    `pvesm add pbs ${id} ${options.join(' ')} --password < /etc/pve/priv/storage/${storage.storage}.pw`,
+  ];
 }
 
 /** The command that creates the namespace `name` on a Proxmox Backup Server. Directories are created automatically. */
@@ -87,8 +89,9 @@ export function createNamespaceCommands({ location }: StorageDefinition, name: s
   const repository = [`root@pam@${host}`, ...(pbs.port === undefined ? [] : [pbs.port]), pbs.datastore].join(
     ':',
   );
+  const trust = pbs.fingerprint === undefined ? '' : `PBS_FINGERPRINT=${shellWord(pbs.fingerprint)} `;
   return [
-    `proxmox-backup-client namespace create ${shellWord(namespaceOf(directory, name))} --repository ${shellWord(repository)}`,
+    `${trust}proxmox-backup-client namespace create ${shellWord(namespaceOf(directory, name))} --repository ${shellWord(repository)}`,
   ];
 }
 

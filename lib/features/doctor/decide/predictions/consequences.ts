@@ -83,6 +83,8 @@ export interface Consequence {
    * scheduled.
    */
   readonly worstLossMs?: number;
+  /** The longest time between the guest's recent backups; absent: it has too few, or no job. */
+  readonly measuredGapMs?: number;
   /** Absent: the guest should have no standby, it does not recover, or the event is not a node failure. */
   readonly standby?: StandbyPrediction;
 }

@@ -4,6 +4,7 @@ import type { BackupJob } from '../../../../model/cluster/storage.ts';
 import type { Consequence } from './consequences.ts';
 import type { DoctorFacts } from '../facts.ts';
 import { longestScheduleGap } from '../backups/schedule.ts';
+import { measureBackupGaps } from '../backups/backup-gaps.ts';
 import { survivingStorages } from '../backups/placement.ts';
 
 /**
@@ -36,9 +37,12 @@ export function withDataLoss(
       return consequence;
     const storages = survivingStorages(inventory, facts, guest, from);
     const gap = longestBackupInterval(facts.clusters[from.cluster]?.jobs ?? [], from.vmid, storages);
-    // If a job has failed or is late, the current gap may already be longer.
     if (gap === null) return consequence;
-    const acceptedMs = Math.min(gap + (guest.standby?.maxLagMs ?? 0), guest.backup.maxAgeMs);
-    return { ...consequence, worstLossMs: Math.max(gap, acceptedMs, facts.at - backupAt) };
+    const measuredGapMs = measureBackupGaps(facts, from, storages)?.gapsMs.at(-1);
+    // If a job has failed or is late, the current gap may already be longer.
+    const longestMs = Math.max(gap, measuredGapMs ?? 0);
+    const acceptedMs = Math.min(longestMs + (guest.standby?.maxLagMs ?? 0), guest.backup.maxAgeMs);
+    const worstLossMs = Math.max(longestMs, acceptedMs, facts.at - backupAt);
+    return { ...consequence, worstLossMs, ...(measuredGapMs === undefined ? {} : { measuredGapMs }) };
   });
 }

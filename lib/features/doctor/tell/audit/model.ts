@@ -27,6 +27,8 @@ export interface AuditedGuest {
    * backup is scheduled.
    */
   readonly worstLossMs: number | null;
+  /** The longest time between the guest's recent backups; null: it does not recover, has too few, or has no job. */
+  readonly measuredGapMs: number | null;
   readonly standby?: Consequence['standby'];
   /** Why the guest does not recover automatically; null: it does. */
   readonly why: string | null;
@@ -149,6 +151,7 @@ function audited(consequence: Consequence, now: number): AuditedGuest {
     back,
     lostMs: action?.backupAt == null ? null : Math.max(now - action.backupAt, 0),
     worstLossMs: consequence.worstLossMs ?? null,
+    measuredGapMs: consequence.measuredGapMs ?? null,
     ...(consequence.standby === undefined ? {} : { standby: consequence.standby }),
     why: outcome === 'automatic' ? null : blockReason(consequence),
     commands,
@@ -168,7 +171,9 @@ export function bootRisks(findings: readonly DoctorFinding[]): Advice[] {
 /** Advice for reducing data loss: backup jobs that could run more often, and replicas newer than their backups. */
 export function rpoAdvice(findings: readonly DoctorFinding[]): Advice[] {
   return findings.flatMap(({ id, text, fix, commands }) =>
-    id === 'backup-more-often' || id === 'replica-newer' ? [{ text, fix, commands }] : [],
+    ['backup-gap', 'backup-five-minutes', 'backup-more-often', 'replica-newer'].includes(id)
+      ? [{ text, fix, commands }]
+      : [],
   );
 }
 

@@ -121,8 +121,19 @@ export function rowsOf({ containers }: NodeAudit, audit: readonly NodeAudit[]): 
 /** What the columns consist of; null: no table is shown. */
 export function columnsText(audit: readonly NodeAudit[]): string | null {
   return audit.some((nodeAudit) => rowsOf(nodeAudit, audit).length > 0)
-    ? 'Downtime is detection (polls and nodeGrace) or your response, plus queuing, restore and start. Max loss is the longest gap between scheduled backups, or the age of the backup if that is greater.'
+    ? 'Downtime is detection (polls and nodeGrace) or your response, plus queuing, restore and start. Max loss is the longest gap between backups, or the age of the backup if that is greater.'
     : null;
+}
+
+/** The longest gaps between the recent backups of the node's guests; null: none was measured. */
+export function gapsText({ containers }: NodeAudit): string | null {
+  const measured = containers
+    .flatMap(({ container, measuredGapMs: ms }) => (ms === null ? [] : [{ container, ms }]))
+    .toSorted((a, b) => b.ms - a.ms);
+  const gaps = [...groupBy(measured, ({ ms }) => formatSpan(ms))].map(
+    ([gap, same]) => `${gap} (${listed(same.map(({ container }) => container))})`,
+  );
+  return gaps.length === 0 ? null : `longest measured gap between recent backups: ${listed(gaps)}`;
 }
 
 /** The text about unprotected guests on the node; null: there are none. */

@@ -8,6 +8,7 @@ import {
   AUDIT_COLUMNS,
   columnsText,
   emptyText,
+  gapsText,
   outcomeSummary,
   nodeName,
   offTexts,
@@ -41,7 +42,6 @@ export function auditText(
 ): string {
   const blocks = withGuests(audit).map((node) => {
     const rows = rowsOf(node, audit);
-    const others = othersText(node);
     return [
       ...wrapHanging(`${nodeFailureHeading(node, audit)}: ${headOf(node, rows)}`, columns, ''),
       ...auditProblems(node).flatMap(({ text, remedy, commands }) => [
@@ -54,8 +54,7 @@ export function auditText(
         : table(AUDIT_COLUMNS, rows, columns - INDENT.length)
             .split('\n')
             .map((line) => `${INDENT}${line}`)),
-      ...standbyTexts(node).flatMap((text) => wrapHanging(text, columns, INDENT)),
-      ...(others === null ? [] : wrapHanging(others, columns, INDENT)),
+      ...remarksOf(node).flatMap((remark) => wrapHanging(remark, columns, INDENT)),
     ].join('\n');
   });
   const end = [
@@ -77,6 +76,10 @@ export function auditText(
   return [...blocks, ...advice, end.flatMap((line) => wrapText(line, columns, '')).join('\n')].join('\n\n');
 }
 
+function remarksOf(node: NodeAudit): string[] {
+  return [gapsText(node), ...standbyTexts(node), othersText(node)].filter((text) => text !== null);
+}
+
 /** The heading for a node: a hypothetical failure, or the current situation if the node is already down. */
 function nodeFailureHeading(node: NodeAudit, audit: readonly NodeAudit[]): string {
   return node.isDown ? `${nodeName(node, audit)} is down` : `If ${nodeName(node, audit)} fails`;
@@ -92,7 +95,6 @@ export function auditMarkdown(audit: readonly NodeAudit[], steps: Steps = [], ri
     ...offTexts(audit).map(escapeMarkdown),
     ...withGuests(audit).flatMap((node) => {
       const rows = rowsOf(node, audit);
-      const others = othersText(node);
       const items = [
         ...auditProblems(node).map(({ text, remedy, commands }) =>
           [
@@ -101,8 +103,7 @@ export function auditMarkdown(audit: readonly NodeAudit[], steps: Steps = [], ri
             ...commands.map(code),
           ].join(' '),
         ),
-        ...standbyTexts(node).map(escapeMarkdown),
-        ...(others === null ? [] : [others]),
+        ...remarksOf(node).map(escapeMarkdown),
       ];
       return [
         `### ${escapeMarkdown(nodeFailureHeading(node, audit))}: ${escapeMarkdown(headOf(node, rows))}`,

@@ -17,6 +17,7 @@ import { runDiagnosis } from '../../../doctor/cli/diagnose.ts';
 import { offerAlertTarget } from './alerts.ts';
 import { editInventoryFile } from './inventory-file.ts';
 import { offerPairSetup } from './pair.ts';
+import { offerFrequentJob } from './frequent-backups.ts';
 import { offerPlugs } from './plugs.ts';
 import { offerBootHold } from './boot-hold.ts';
 import type { InitContext, InitResult } from './types.ts';
@@ -52,6 +53,7 @@ export async function runGuidedSetup(setup: GuidedSetup): Promise<SetupOutcome> 
   }
   if (result.draft.standalone) await offerPairSetup(context);
   const diagnosed = await fixAndTest(setup, undefined);
+  await offerFrequentJob(context, diagnosed.inventory, diagnosed.facts);
   await offerBootHold(context, diagnosed.inventory, diagnosed.diagnosis.findings);
   if (flags.auto)
     for (const { file } of [result, result.peer ?? []].flat())

@@ -1,0 +1,36 @@
+/** Sets a value in the text of an inventory file, and changes nothing else. Pure. */
+import { isMap, isNode, isScalar, parseDocument, type YAMLMap } from 'yaml';
+
+/**
+ * `value`: YAML in flow style. Returns null if the path leads through an alias, or if the edit would remove a comment or
+ * an anchor.
+ */
+export function withValue(text: string, path: readonly string[], value: string): string | null {
+  const document = parseDocument(text);
+  const depth = path.findLastIndex((_, length) => length === 0 || document.hasIn(path.slice(0, length)));
+  const map: unknown = depth === 0 ? document.contents : document.getIn(path.slice(0, depth), true);
+  const [key, ...below] = path.slice(depth);
+  if (!isMap(map) || key === undefined) return null;
+  const entry = `${key}: ${below.reduceRight((inner, name) => `{ ${name}: ${inner} }`, value)}`;
+  const pair = map.items.find((item) => isScalar(item.key) && item.key.value === key);
+  if (pair === undefined) return withEntry(text, map, entry);
+  const [from, to] = [isScalar(pair.key) ? pair.key.range?.[0] : undefined, endOf(text, pair.value)];
+  if (from === undefined || to === undefined || /[#&]/.test(text.slice(from, to))) return null;
+  return `${text.slice(0, from)}${entry}${text.slice(to)}`;
+}
+
+/** Adds the entry after a mapping's first one, which is usually the vmid. */
+function withEntry(text: string, { items: [first], flow }: YAMLMap, entry: string): string | null {
+  const [from, to] = [isScalar(first?.key) ? first.key.range?.[0] : undefined, endOf(text, first?.value)];
+  if (from === undefined || to === undefined) return null;
+  if (flow === true) return `${text.slice(0, to)}, ${entry}${text.slice(to)}`;
+  const lineEnd = to + text.slice(to).search(/\r?\n|$/);
+  const indent = ' '.repeat(from - text.lastIndexOf('\n', from) - 1);
+  return `${text.slice(0, lineEnd)}${text.includes('\r\n') ? '\r\n' : '\n'}${indent}${entry}${text.slice(lineEnd)}`;
+}
+
+/** The range of a block collection includes its line break. */
+function endOf(text: string, node: unknown): number | undefined {
+  const end = isNode(node) ? node.range?.[1] : undefined;
+  return end === undefined ? undefined : text.slice(0, end).trimEnd().length;
+}

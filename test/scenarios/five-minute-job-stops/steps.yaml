@@ -1,0 +1,24 @@
+- cron
+- wait 11m
+- cron
+- wait 11m
+- cron
+- expect no reads of /content/
+- run audit
+- expect said /longest measured gap between recent backups. 5 min/
+- server pbs-frequent read-only
+- wait 21m
+- cron
+- expect said /gap between backups of web has grown from 5 min to 2\d min/
+- expect finding backup-gap
+- server pbs-frequent well
+- wait 1h
+- cron
+- expect no finding backup-gap
+- kill pve1
+- cron 3
+- expect running web on pve2
+- expect said /pbs-frequent:.* restored on pve2/
+- wait 10m
+- run backup list web
+- expect said /pbs-frequent:.*1000101/
