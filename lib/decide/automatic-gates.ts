@@ -17,6 +17,7 @@ import { whyMoveIsFutile } from './health/futile-move.ts';
 import { impliedDependencyGate, dependencyGate } from './dependencies.ts';
 import { clusterVisibilityGate } from './proof/unreachable-clusters.ts';
 import { knownOffline } from './health/verdict.ts';
+import { silentPeerGate } from './nodes/silent-peer.ts';
 import type { GuestCase } from './decision-input.ts';
 
 /** The gates for a pause, a maintenance and an invalid inventory. */
@@ -123,7 +124,7 @@ export function hiddenClusterGates(guestCase: GuestCase): Gate[] {
     cached: guestCase.record,
     current: guestCase.copies.current,
   });
-  return gate === null ? [] : [gate];
+  return gate === null ? [] : [(gate.ok ? null : silentPeerGate(guestCase)) ?? gate];
 }
 
 /**

@@ -279,8 +279,12 @@ function startAtOnce(guestCase: GuestCase): Decision | null {
   const why = startAfterBootReason(...facts) ?? startAfterLostConfigReason(...facts);
   if (why === null) return null;
   const gates = allAutomaticGates(guestCase).filter((gate) => ruleOf(gate).allowsStartAfterBoot !== true);
-  // A failed gate is reported later, when the failure threshold is reached.
-  return gates.every((g) => g.ok) ? { ...noActionDecision(guestCase, 'start', why), gates } : null;
+  const [failed, another] = gates.filter(({ ok }) => !ok);
+  if (failed === undefined) return { ...noActionDecision(guestCase, 'start', why), gates };
+  // Any other failed gate is reported later, when the failure threshold is reached.
+  if (another !== undefined || failed.gate !== 'clusters' || guestCase.inventory.mutual === undefined)
+    return null;
+  return (failed.waits === true ? waiting : blocked)(guestCase, gates, failed);
 }
 
 /**

@@ -7,6 +7,7 @@ import { clustersOf } from '../decide/copies/clusters-and-vmids.ts';
 import { isStoppedCacheValid, isRunningCacheValid } from '../decide/copies/read-cache.ts';
 import { withLastUpsState } from '../decide/health/battery.ts';
 import { withLastKnownMembers } from '../decide/nodes/unreachable-cluster.ts';
+import { withConfirmationsSince } from '../decide/nodes/silent-peer.ts';
 import { unreachableForMs } from '../decide/nodes/unreachable-since.ts';
 import { pingNode } from './nodes/node-ping.ts';
 import { probeAll } from './checks/probe-pool.ts';
@@ -45,7 +46,11 @@ const EXTRA_REFRESHES = 3;
 export async function observe(input: ObserveInput): Promise<Observation> {
   const timeouts = input.timeouts ?? createTimeoutCache(input.runtime.clock, input.signal);
   try {
-    return await timeouts.during(() => observeWith({ ...input, timeouts }));
+    const machine = input.inventory.mutual === undefined ? undefined : await input.runtime.machine?.();
+    const now = input.runtime.clock.now();
+    const state =
+      machine === undefined ? input.state : withConfirmationsSince(input.state, now - machine.upMs);
+    return await timeouts.during(() => observeWith({ ...input, state, timeouts }));
   } finally {
     if (input.timeouts === undefined) timeouts.close();
   }

@@ -25,7 +25,8 @@ export function startAfterBootReason(
   // Until the node has reported, lists show its old state.
   if (node.uptimeSeconds === null) return null;
   const bootedAt = view.at - node.uptimeSeconds * 1000;
-  const used = Math.max(detail.lastTask?.endedAt ?? 0, record.lastHealthyAt ?? 0);
+  // The task log is the better evidence, since an older copy may have passed the checks.
+  const used = detail.lastTask?.endedAt ?? record.lastHealthyAt ?? 0;
   return used < bootedAt && detail.starting === undefined
     ? `start ${guestLabel(current)} on ${current.node} because the node has booted (autostart: proxwarden)`
     : null;

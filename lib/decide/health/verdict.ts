@@ -26,6 +26,7 @@ import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import { copyName } from '../copies/names.ts';
 import { latencySuffix } from '../../model/fragments.ts';
 import { INTERNAL } from '../../model/internal.ts';
+import { ownNode } from '../../model/inventory/mutual.ts';
 
 /** The state of the ProxWarden host's network in this run, as far as it concerns one cluster. */
 export interface HostNetworkHealth {
@@ -44,6 +45,8 @@ export interface HostNetworkHealth {
   readonly onLiveNodes: Ratio;
   /** Something that still responds although the stand-alone node's API does not. */
   readonly answers?: string | null;
+  /** ProxWarden runs on this stand-alone node, so no network lies between the two. */
+  readonly isOwnNode?: boolean;
 }
 
 /** Whether the guest's checks pass, according to `require: all|any`. */
@@ -103,6 +106,7 @@ export function hostNetworkHealth(
     byThemselves: independent,
     onLiveNodes: mass ?? failing[0] ?? none,
     answers: signOfLife({ inventory, observation, state }, cluster),
+    ...(ownNode(inventory)?.cluster === cluster ? { isOwnNode: true } : {}),
   };
 }
 
@@ -248,7 +252,9 @@ export function verdictOf(
   const disagree = endpointDisagreement(view, current?.node);
   if (disagree !== null) return doubted(failed, disagree);
   const lost = isCheckedViaInternet(guest, probes) ? run.lostOutside : run.lost;
-  if (lost !== null)
+  // After a boot the canaries may be down because the router is one of the guests that are still stopped.
+  const isStoppedHere = run.isOwnNode === true && current !== null && isStopped(observation, current);
+  if (lost !== null && !isStoppedHere)
     return doubted(
       failed,
       `only ${lost.count} of ${lost.total} canaries respond, so the ProxWarden host may have a network problem`,

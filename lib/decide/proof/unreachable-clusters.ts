@@ -37,12 +37,14 @@ function unreachableClusters({
   });
 }
 
-/** Whether the cluster was known before, and every node of it reads "off" now. */
+/** Whether the cluster was known before, and every node of it reads "off" now. A ping overrides that reading. */
 function areAllNodesOff(view: ClusterView, now: number): boolean {
   return (
     view.remembered !== undefined &&
     view.nodes.length > 0 &&
-    view.nodes.every(({ name }) => freshOffReading(view, name, now) !== null)
+    view.nodes.every(
+      ({ name, pingAnswers }) => pingAnswers !== true && freshOffReading(view, name, now) !== null,
+    )
   );
 }
 

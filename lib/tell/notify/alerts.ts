@@ -6,6 +6,7 @@ import { powerOnAdvice, poweredOffTime } from '../../decide/nodes/switched-off.t
 import { repeatedOutagesText } from '../../decide/health/outages.ts';
 import { hasConnectivity } from '../../decide/health/connectivity.ts';
 import { nodesDown } from '../../decide/node-down.ts';
+import { isAwaitingPeer } from '../../decide/nodes/silent-peer.ts';
 import { bootOrder } from '../../decide/nodes/boot-order.ts';
 import { hasMisreported } from '../../decide/nodes/wrong-plug.ts';
 import { LONG_SUSPENSION_MS, pauseText } from '../../decide/suspensions.ts';
@@ -13,7 +14,7 @@ import type { Decision } from '../../model/decision.ts';
 import { SYSTEM_AUTHOR, type Suspension, type GuestState } from '../../model/state/state.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { maintenanceLine } from '../views/brakes.ts';
-import { nodeDownAlert } from './node-down.ts';
+import { nodeDownAlert, silentPeerAlert } from './node-down.ts';
 import type { Alert } from './notices.ts';
 import { addTo } from '../../util/lists.ts';
 import { listed } from '../../util/text.ts';
@@ -156,6 +157,7 @@ function whyBlocked(decision: Decision): AlertReason {
   return {
     text: `${event}${stuck === undefined ? why : plainEvidence(stuck)}`,
     ...(next === null ? {} : { next }),
+    ...(isAwaitingPeer(decision) ? silentPeerAlert(decision) : {}),
   };
 }
 

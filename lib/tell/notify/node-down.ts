@@ -1,7 +1,8 @@
 /** The alert for a failed node whose guests wait for an operator: `pve1 is down (3 guests)`. Pure. */
 import type { NodeDown } from '../../decide/node-down.ts';
 import { mayHaveWrittenUntil } from '../../decide/nodes/unreachable-since.ts';
-import type { FailoverAction } from '../../model/decision.ts';
+import { stoppingGate } from '../../decide/gate.ts';
+import type { Decision, FailoverAction } from '../../model/decision.ts';
 import type { Situation } from '../../model/situation.ts';
 import { counted } from '../../util/text.ts';
 import { formatMoment, formatSpan } from '../../util/units.ts';
@@ -23,5 +24,14 @@ export function nodeDownAlert(
     next: `check the power and network cable of ${node}. If it has failed, run \`proxwarden failover --node ${isAmbiguous ? `${cluster}/` : ''}${node}\`${inventory.mutual !== undefined && fence.length > 0 ? ', which powers it off' : ''}`,
     replacesDown: true,
     action: { kind: 'failover', place: `${cluster}/${node}` },
+  };
+}
+
+/** The same for a guest that waits for the other node of a mutual pair. */
+export function silentPeerAlert(decision: Decision): Pick<Alert, 'title' | 'replacesDown' | 'action'> {
+  return {
+    title: `guests on ${decision.current?.node ?? 'this node'} wait for your confirmation`,
+    replacesDown: true,
+    action: { kind: 'failover', place: stoppingGate(decision)?.confirms ?? '' },
   };
 }

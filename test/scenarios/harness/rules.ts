@@ -12,6 +12,7 @@ import type { Labs } from './labs.ts';
 import { OutdatedBoots } from './outdated-boot.ts';
 import { OwnerRules } from './owner-rules.ts';
 import type { Network } from './prober.ts';
+import { passes } from './routes.ts';
 import type { Runner } from './runner.ts';
 import { SECRET } from './world.ts';
 import { readQuestions } from '../../../lib/features/phone/state/questions.ts';
@@ -180,7 +181,14 @@ export class Rules {
     for (const copy of this.#labs.running().filter((c) => c.node === node))
       for (const service of copy.services) {
         const forced = this.#network.forced.get(`${service.host}:${service.port}`);
-        const answers = forced === undefined ? status.network === 'up' && service.up : forced !== 'nothing';
+        const isReached = passes(
+          runner?.standalone ?? null,
+          { what: 'guests', node },
+          this.#labs.all,
+          this.#network,
+        );
+        const answers =
+          forced === undefined ? status.network === 'up' && service.up && isReached : forced !== 'nothing';
         if (answers) this.#break(`5: ${node} was powered off although ${copy.hostname} on it responds`);
       }
   }

@@ -30,6 +30,7 @@ import { migrate, migrationOf } from './migration.ts';
 import { ownerActs } from './owner.ts';
 import { crashOf, deathOfSave, hangOf, saveOf, startOf, stopOf, wordOf } from './people.ts';
 import type { Answer } from './prober.ts';
+import { runners } from './runner.ts';
 import type { Stage } from './stage.ts';
 import { PHONE_SENTENCES } from './phone-steps.ts';
 
@@ -50,6 +51,7 @@ const sentences: readonly Sentence[] = [
   { pattern: /^join$/, act: (s) => s.join() },
   { pattern: /^wait (\w+)$/, act: (s, time) => s.clock.advance(parseDuration(time)) },
   { pattern: /^systemd ends what is left$/, act: (s) => s.endDetached(), shown: true },
+  { pattern: /^on (\w+): (.+)$/, act: onNode },
   { pattern: /^as (\w+)$/, act: (s, who) => void (s.who = who) },
   {
     pattern: /^answer (.+)$/,
@@ -200,6 +202,7 @@ const sentences: readonly Sentence[] = [
   { pattern: /^doom (\d+) (writes|calls)$/, act: doom, shown: true },
   // Events in the middle of other things.
   { pattern: /^in (\w+): (.+)$/, act: later },
+  { pattern: /^at (write|call) (\d+): (.+)$/, act: atPoint },
   { pattern: /^once the plug of (\S+) is off: (.+)$/, act: whenPlugOff },
   { pattern: /^(before|after) \/(.+)\/: (.+)$/, act: trap },
   { pattern: /^(?:(\d+) times|always) \/(.+)\/ answers (.+)$/, act: fault, shown: true },
@@ -296,6 +299,19 @@ function disk(stage: Stage, how = '', file = ''): void {
 /** Carries out a sentence after a while, whatever is being done then. */
 function later(stage: Stage, time = '', what = ''): void {
   stage.later(parseDuration(time), () => carryOut(stage, what));
+}
+
+/** Carries out a sentence as the runner on a node, unless that node is off. */
+async function onNode(stage: Stage, node = '', what = ''): Promise<void> {
+  if (stage.machines.bootOf(node) === null) return;
+  stage.who = node;
+  await carryOut(stage, what);
+}
+
+/** Carries out a sentence right after that write or writing API call of the next command. */
+function atPoint(stage: Stage, kind = '', count = '', what = ''): void {
+  doom(stage, count, `${kind}s`);
+  stage.doom.fate = () => runners.exit(() => stage.sprung(carryOut(stage, what)));
 }
 
 function whenPlugOff(stage: Stage, node = '', what = ''): void {

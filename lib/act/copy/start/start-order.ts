@@ -4,6 +4,7 @@
  */
 import { lowestEpochOf } from '../../../decide/copies/next-copy.ts';
 import { dependsOn } from '../../../decide/dependencies.ts';
+import { BOOT_SPREAD_S } from '../../../decide/nodes/silent-peer.ts';
 import { BlockedError } from '../../../util/errors.ts';
 import type { Copy } from '../../../model/decision.ts';
 import type { Operation } from '../../../model/operation.ts';
@@ -20,8 +21,6 @@ import { quorateApi, runStep, type OperationContext } from '../../operation/step
 
 /** Leaves each earlier guest its verify time. After this, the guest starts anyway: a late start is better than none. */
 const WAIT_MAX_MS = 600_000;
-/** Nodes that lost power together boot within this many seconds of each other. Slower ones are not waited for. */
-const BOOT_SPREAD_S = 180;
 const POLL_INTERVAL_MS = 5_000;
 
 /** Waits until the guests ahead of this one have passed their checks or failed to start. */

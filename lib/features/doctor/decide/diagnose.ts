@@ -34,6 +34,7 @@ import { checkSharedDirectories } from './backups/shared-directory.ts';
 import { unverifiedSettings, type NotVerified } from './not-verified.ts';
 import { checkShells } from './cluster/shells.ts';
 import { checkVotes } from './cluster/votes.ts';
+import { checkMutualBoot } from './cluster/mutual-boot.ts';
 import { checkPairs } from './cluster/pair.ts';
 import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
 
@@ -72,6 +73,7 @@ export function diagnose(inventory: Inventory, facts: DoctorFacts, only?: Readon
     ...checkFences(context),
     ...checkPairs(context),
     ...checkBootHold(context),
+    ...checkMutualBoot(context),
     ...checkStoragesAndTargets(context),
     ...checkRestores(context),
     ...checkReplicas(context),

@@ -18,7 +18,7 @@ export async function approveFailover(
   request: PhoneRequest,
   { basis, moves }: Extract<Choice, { readonly kind: 'failover' }>,
 ): Promise<readonly Decision[]> {
-  const { place, acceptedAt, target } = request;
+  const { place, acceptedAt } = request;
   const at = parseNodeKey(place);
   const begun = context.operations
     .recent()
@@ -45,12 +45,16 @@ export async function approveFailover(
   const basisNow = basisOf(decisions);
   if (basisNow !== basis && basisNow !== 'proven' && !(basis === 'fence' && begun.length > 0))
     throw new BlockedError(`the proof that ${at.node} is off has changed`);
-  // The decisions have passed all checks of `fence confirm`, whose own reads would only add their timeouts.
-  if (isUnplugged)
-    await context.state.update(
-      (s) => void (s.fenceConfirmed[place] = { at: acceptedAt, by: `a reader of ${target}` }),
-    );
+  if (isUnplugged) await recordConfirmation(context, request);
   return decisions;
+}
+
+/** For a request that has passed all checks of `fence confirm`, whose own reads would only add their timeouts. */
+export async function recordConfirmation(
+  { state }: ActContext,
+  { place, acceptedAt, target }: PhoneRequest,
+): Promise<void> {
+  await state.update((s) => void (s.fenceConfirmed[place] = { at: acceptedAt, by: `a reader of ${target}` }));
 }
 
 function blockedError(guest: string, decision: Decision | undefined): BlockedError {

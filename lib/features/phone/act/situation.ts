@@ -5,10 +5,12 @@ import { ReadWatch } from '../../../act/operation/read-watch.ts';
 import { busyGuests, failoverUnderWay } from '../../../act/operation/running.ts';
 import { decideOnCompleteReads } from '../../../act/run/repeat-request.ts';
 import { applyObservation } from '../../../act/run/update-state.ts';
+import { isGuestStoppedManually } from '../../../decide/health/manual-stop.ts';
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';
 import type { Decision } from '../../../model/decision.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import { ownNode } from '../../../model/inventory/mutual.ts';
 import { BlockedError } from '../../../util/errors.ts';
 import type { NodeSituation } from '../decide/choices.ts';
 import { whyOutdated } from '../decide/codes.ts';
@@ -38,6 +40,18 @@ export function guestsOn({ inventory, state }: ActContext, place: string): Prote
   });
 }
 
+/** Those, and in a mutual pair the guests of this node that are down, since they may be waiting for that node. */
+export function guestsAffectedBy(context: ActContext, place: string): ProtectedGuest[] {
+  const { inventory, state } = context;
+  const own = ownNode(inventory);
+  const { containers } = state.read();
+  const down = (own === null ? [] : guestsOn(context, `${own.cluster}/${own.node}`)).filter(({ name }) => {
+    const verdict = containers[name]?.verdict;
+    return verdict != null && verdict.kind !== 'healthy' && !isGuestStoppedManually(verdict);
+  });
+  return [...new Set([...guestsOn(context, place), ...down])];
+}
+
 /**
  * Decides on fresh reads, and repeats stale or failed ones as `failover` does. Throws BlockedError if the request is
  * void, or if the time is up.
@@ -48,7 +62,7 @@ export async function decideFresh(
   decide: (situation: NodeSituation) => readonly Decision[],
 ): Promise<{ readonly situation: NodeSituation; readonly decisions: readonly Decision[] }> {
   const { place, acceptedAt: since, choice } = request;
-  const guests = guestsOn(outer, place);
+  const guests = guestsAffectedBy(outer, place);
   const at = parseNodeKey(place);
   if (guests.length === 0) throw new BlockedError(`no protected guest is left on ${at.node}`);
   const situations: NodeSituation[] = [];

@@ -4,12 +4,13 @@ import { operationsRelyingOnFence } from '../../../act/fence/dependent-operation
 import { directoryFlags } from '../../../cli/directories.ts';
 import type { Session } from '../../../cli/session.ts';
 import { nodesDown } from '../../../decide/node-down.ts';
+import { isAwaitingPeer, ownPeer } from '../../../decide/nodes/silent-peer.ts';
 import { responseFrom } from '../../../decide/proof/failed-reads.ts';
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';
 import { hasRequestedStart } from '../../../model/phase.ts';
 import { openOutbox } from '../../../tell/notify/outbox.ts';
 import { messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
-import { guestsOn, situationOf } from '../act/situation.ts';
+import { guestsAffectedBy, situationOf } from '../act/situation.ts';
 import { reviewNode } from '../decide/choices.ts';
 import { consumeReplies, isExpired, isPollDue, whyOutdated } from '../decide/codes.ts';
 import { phoneTargets, siblingUrl, type PhoneTarget } from '../model/channel.ts';
@@ -58,7 +59,8 @@ function voidOutdatedCodes(session: Session, { observation }: RunResult): void {
     const isMoving = operationsRelyingOnFence(session, at).some(
       ({ createdAt }) => createdAt > code.offeredAt,
     );
-    if ((isDecision && isMoving) || guestsOn(session, code.place).length === 0) return 'a failover has begun';
+    if ((isDecision && isMoving) || guestsAffectedBy(session, code.place).length === 0)
+      return 'a failover has begun';
     const response = isDecision ? responseFrom(at, { inventory, observation, state }, started) : null;
     return (
       whyOutdated(code, state, inventory.digest) ??
@@ -143,17 +145,20 @@ function askAgain(session: Session, own: PhoneTarget, { observation, decisions }
   const situation = situationOf(session, observation);
   const { codes, requests } = readQuestions(session);
   const queued = openOutbox(session.state.dir, session.runtime).waiting();
-  for (const at of nodesDown(situation, decisions)) {
+  const peer = decisions.some(isAwaitingPeer) ? ownPeer(session.inventory) : null;
+  for (const at of peer === null ? nodesDown(situation, decisions) : [peer]) {
     const place = `${at.cluster}/${at.node}`;
     const isOpen =
       requests.some((request) => request.place === place) ||
       codes.some((code) => code.place === place && (code.target === name || code.choice.kind !== 'review')) ||
       queued.some(({ target, notice }) => target === name && notice.action?.place === place);
     const isMoving = operationsRelyingOnFence(session, at).length > 0;
-    const isBooting = decisions.some(
-      ({ current, gates }) =>
-        current?.node === at.node && gates.some(({ gate, ok }) => gate === 'boot' && !ok),
-    );
+    const isBooting =
+      peer === null &&
+      decisions.some(
+        ({ current, gates }) =>
+          current?.node === at.node && gates.some(({ gate, ok }) => gate === 'boot' && !ok),
+      );
     if (isOpen || isMoving || isBooting || reviewNode(situation, at).choices.length === 0) continue;
     // Without a usable topic, each run would send another message without a button.
     topicUrlOf(own, session.runtime.env);

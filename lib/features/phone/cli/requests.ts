@@ -10,6 +10,7 @@ import type { Notice } from '../../../tell/notify/notices.ts';
 import { BlockedError, rethrowUnlessStepFailed } from '../../../util/errors.ts';
 import { formatDuration } from '../../../util/units.ts';
 import { approveFailover } from '../act/approve-failover.ts';
+import { approveStart } from '../act/approve-start.ts';
 import { powerCycle } from '../act/power-cycle.ts';
 import { decideFresh, guestsOn } from '../act/situation.ts';
 import { reviewNode } from '../decide/choices.ts';
@@ -97,6 +98,7 @@ async function carryOut(session: Session, request: PhoneRequest): Promise<void> 
     case 'review':
       return sendQuestion(session, request);
     case 'failover': {
+      if (choice.moves.length === 0) return approveStart(session, request, choice.basis);
       const decisions = await approveFailover(session, request, choice);
       if (decisions.length > 0)
         await moveSeveral(session, { decisions }, { dryRun: false, json: false, yes: true });

@@ -4,10 +4,11 @@ import { allCopies } from '../../../decide/copies/find-copies.ts';
 import { copyKey } from '../../../decide/copies/names.ts';
 import { nodesThatMissedFailover } from '../../../decide/copies/outdated-view.ts';
 import { trackedGuests } from '../../../decide/copies/removed-guests.ts';
-import { assess } from '../../../decide/decide.ts';
+import { assess, decide } from '../../../decide/decide.ts';
 import { wouldAcceptConfirmation } from '../../../decide/node-down.ts';
 import { whyNotFence } from '../../../decide/nodes/may-fence.ts';
 import { withConfirmation } from '../../../decide/nodes/simulate-confirmation.ts';
+import { isAwaitingPeer, ownPeer } from '../../../decide/nodes/silent-peer.ts';
 import { inventoryGate, nodeInMaintenance } from '../../../decide/suspensions.ts';
 import { fencesOf } from '../../../model/cluster/node-key.ts';
 import { isNodeOnline } from '../../../model/cluster/node-online.ts';
@@ -53,7 +54,33 @@ export function reviewNode(situation: NodeSituation, at: Target): Review {
   if (afterConfirmation.length > now.length)
     choices.push({ kind: 'failover', basis: 'unplugged', moves: afterConfirmation });
   if (now.length > 0) choices.push({ kind: 'failover', basis: basisOf(plain), moves: now });
-  return { decisions: confirmed, choices };
+  return { decisions: confirmed, choices: withStarts(choices, situation, at) };
+}
+
+/** The guests of this instance's node that wait for proof that `at`, the other node of its mutual pair, is off. */
+export function guestsAwaiting(situation: NodeSituation, at: Target): string[] {
+  if (ownPeer(situation.inventory)?.cluster !== at.cluster) return [];
+  return decide(situation)
+    .filter(isAwaitingPeer)
+    .map(({ container }) => container);
+}
+
+/** What can supply that proof; null: nothing that a button could do. */
+export function startBasis(situation: NodeSituation, at: Target): FailoverBasis | null {
+  const view = situation.observation.clusters[at.cluster];
+  if (wouldAcceptConfirmation(situation, at))
+    return withConfirmation(situation, at) === null ? null : 'unplugged';
+  return view !== undefined && whyNotFence(situation, view, at.node, true) === null ? 'fence' : null;
+}
+
+/** One button supplies the proof for both the failovers and the starts. */
+function withStarts(choices: readonly Choice[], situation: NodeSituation, at: Target): readonly Choice[] {
+  const starts = guestsAwaiting(situation, at);
+  if (starts.length === 0) return choices;
+  if (choices.some(({ kind }) => kind === 'failover'))
+    return choices.map((choice) => (choice.kind === 'failover' ? { ...choice, starts } : choice));
+  const basis = startBasis(situation, at);
+  return basis === null ? choices : [...choices, { kind: 'failover', basis, moves: [], starts }];
 }
 
 /** What `failover` decides for these guests; with `isUnplugged`, after a confirmation, if one would be accepted. */

@@ -20,7 +20,13 @@ export type FailoverBasis = z.infer<typeof FailoverBasis>;
 
 export const Choice = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('review') }),
-  z.object({ kind: z.literal('failover'), basis: FailoverBasis, moves: z.array(ApprovedMove) }),
+  z.object({
+    kind: z.literal('failover'),
+    basis: FailoverBasis,
+    moves: z.array(ApprovedMove),
+    /** In a mutual pair: the guests of this node that the same proof starts. There may be no moves then. */
+    starts: z.array(z.string()).optional(),
+  }),
   z.object({ kind: z.literal('power-cycle') }),
 ]);
 export type Choice = z.infer<typeof Choice>;

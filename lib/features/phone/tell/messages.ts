@@ -28,7 +28,7 @@ export function labelOf(choice: Choice, node: string): string {
     3,
   );
   return {
-    fence: `Power off ${node} and fail over`,
+    fence: `Power off ${node} and ${choice.moves.length === 0 ? 'start guests' : 'fail over'}`,
     proven: `Fail over ${guests}`,
     unplugged: `${node}'s power cord is pulled`,
     unreachable: `Fail over ${guests}, risking two copies`,
@@ -45,10 +45,16 @@ export function questionOf(
   const { decisions, choices } = review;
   const { now } = situation;
   const guests = decisions.map((decision) => guestLine(situation, decision, estimator));
+  const starts = choices.flatMap((choice) => (choice.kind === 'failover' ? (choice.starts ?? []) : []));
   const more = guests.length - MAX_GUEST_LINES;
   const lines = [
     evidenceText(situation, at, decisions),
     ...adviceOf(choices, at.node),
+    ...(starts.length === 0
+      ? []
+      : [
+          `Starts here: ${listed(starts, MAX_GUEST_LINES)}. If ${at.node} had taken a guest over, it runs on older data until ${at.node} returns.`,
+        ]),
     ...guests.slice(0, MAX_GUEST_LINES),
     ...(more > 0 ? [`And ${counted(more, 'other guest')}.`] : []),
     ...(choices.length === 0
@@ -56,7 +62,10 @@ export function questionOf(
       : [`The old disks are kept. Valid until ${formatMoment(now + DECISION_VALID_MS, now)}.`]),
   ];
   return {
-    title: choices.length === 0 ? `No failover from ${at.node} is possible` : `Fail over from ${at.node}?`,
+    title:
+      choices.length === 0
+        ? `No failover from ${at.node} is possible`
+        : `${starts.length === 0 ? 'Fail over from' : 'Continue without'} ${at.node}?`,
     text: redact(lines.join('\n')),
     topic: 'needs-person',
     urgency: 'urgent',
@@ -85,7 +94,9 @@ function evidenceText(
     ...(witnesses.length === 0
       ? []
       : [`${listed(witnesses)} ${witnesses.length === 1 ? 'reports' : 'report'} it offline.`]),
-    `Its API and ${counted(silent.length, 'guest')} do not respond.`,
+    guests.length === 0
+      ? 'Its API does not respond.'
+      : `Its API and ${counted(silent.length, 'guest')} do not respond.`,
     ...(canaries.length === 0
       ? []
       : [`${canaries.filter(({ ok }) => ok).length} of ${canaries.length} canaries do.`]),

@@ -13,15 +13,17 @@ import { finding, type ClusterContext, type DoctorContext, type GuestContext } f
 export function checkNodeReturn(
   cluster: ClusterContext,
   context: GuestContext,
-  { clusters, facts }: DoctorContext,
+  { inventory, clusters, facts }: DoctorContext,
   about: Subject,
 ): DoctorFinding[] {
-  return [
+  const found = [
     ...checkOriginalAutostart(cluster, context, clusters, about),
     ...checkPartitionRisk(cluster, context, about),
     ...checkManagedAutostart(context, about),
     ...checkLostOnboot(context, facts.state, about),
   ];
+  // A mutual pair has one note for all guests that start in the same way (cluster/mutual-boot.ts).
+  return found.filter(({ level }) => inventory.mutual === undefined || level !== 'note');
 }
 
 function checkOriginalAutostart(

@@ -1,6 +1,7 @@
 /** Builds the audit (“If this node fails now”): the findings of `doctor` by node, worst first. Pure. */
 import type { RecoveryTime } from '../../decide/predictions/recovery-time.ts';
 import { BOOT_RISKS } from '../../decide/cluster/boot-hold.ts';
+import { BOOT_PRICES } from '../../decide/cluster/mutual-boot.ts';
 import type { Consequence } from '../../decide/predictions/consequences.ts';
 import type { DoctorFinding } from '../../decide/facts.ts';
 import { isGuestStoppedManually } from '../../../../decide/health/manual-stop.ts';
@@ -161,10 +162,10 @@ function audited(consequence: Consequence, now: number): AuditedGuest {
 
 export type Advice = Pick<DoctorFinding, 'text' | 'fix' | 'commands'>;
 
-/** The ways in which an original can still start beside its copy after a boot. */
+/** The ways in which an original can still start beside its copy after a boot, and the cost of preventing that. */
 export function bootRisks(findings: readonly DoctorFinding[]): Advice[] {
   return findings.flatMap(({ id, text, fix, commands }) =>
-    BOOT_RISKS.includes(id) || id === 'pair-risk' ? [{ text, fix, commands }] : [],
+    [...BOOT_RISKS, ...BOOT_PRICES, 'pair-risk'].includes(id) ? [{ text, fix, commands }] : [],
   );
 }
 

@@ -1,0 +1,73 @@
+/** States what each way of starting a guest after a boot costs in a mutual pair. Pure. */
+import { formatDuration } from '../../../../util/units.ts';
+import { listed } from '../../../../util/text.ts';
+import { finding, type DoctorContext, type GuestContext } from '../context.ts';
+import { lossesWhile } from '../dependencies/locate.ts';
+import type { DoctorFinding, FindingId, Subject } from '../facts.ts';
+import { reactionMs } from '../guests/split-brain-exposure.ts';
+
+export const BOOT_PRICES: readonly FindingId[] = ['boot-waits', 'boot-needs-guest', 'boot-runs-twice'];
+
+const KEEP_ONBOOT = 'set failover: { autostart: pve, returnRisk: accepted } and enable "Start at boot"';
+
+export function checkMutualBoot(context: DoctorContext): DoctorFinding[] {
+  const { inventory, clusters } = context;
+  if (inventory.mutual === undefined) return [];
+  const about: Subject = { cluster: null, kind: 'runner', name: 'this machine' };
+  const guests = clusters.flatMap(({ containers }) => containers.filter(({ isProtected }) => isProtected));
+  const waiting = guests.filter(({ guest }) => guest.failover.autostart === 'proxwarden');
+  const eager = guests.filter(
+    ({ guest: { failover }, detail }) =>
+      failover.autostart === 'pve' && failover.returnRisk === 'accepted' && detail?.onboot !== false,
+  );
+  const needed = waiting.filter((guest) => isNeededAtBoot(context, guest));
+  const reaction = formatDuration(Math.max(0, ...eager.map(({ guest }) => reactionMs(guest))));
+  const prices: [readonly GuestContext[], (names: string) => DoctorFinding][] = [
+    [
+      waiting,
+      (names) =>
+        finding(
+          'boot-waits',
+          about,
+          `after a boot, ProxWarden starts ${names} only once the other node responds, or is confirmed to be off (autostart: proxwarden). If that node had taken a guest over, a confirmation starts the older copy, which is stopped again when the node returns`,
+          'after a confirmation, power the other node on only while the two nodes can reach each other; otherwise two copies could run (split-brain)',
+        ),
+    ],
+    [
+      needed,
+      (names) =>
+        finding(
+          'boot-needs-guest',
+          about,
+          `after a boot without the other node, ${names} would wait for a confirmation, but ProxWarden needs that guest to reach you or a node`,
+          `for ${names}, ${KEEP_ONBOOT}`,
+        ),
+    ],
+    [
+      eager,
+      (names) =>
+        finding(
+          'boot-runs-twice',
+          about,
+          `Proxmox VE starts ${names} at every boot (onboot=1, returnRisk: accepted). When a failed node returns after a failover, two copies run (split-brain) until the nodes reach each other, and for up to about ${reaction} longer`,
+          'set failover.autostart: proxwarden for every guest that the network can do without',
+        ),
+    ],
+  ];
+  return prices.flatMap(([affected, price]) =>
+    affected.length === 0 ? [] : [price(listed(affected.map(({ guest }) => guest.name)))],
+  );
+}
+
+/** Whether an API endpoint or every notification target is out of reach while the guest is stopped. */
+function isNeededAtBoot({ inventory, facts }: DoctorContext, { at }: GuestContext): boolean {
+  const lost = lossesWhile(
+    inventory,
+    facts,
+    ({ cluster, guest }) => cluster === at?.cluster && guest?.vmid === at.vmid,
+  );
+  const alerts = lost.filter(({ kind }) => kind === 'notification').length;
+  return (
+    lost.some(({ kind }) => kind === 'endpoint') || (alerts > 0 && alerts === inventory.notify.to.length)
+  );
+}

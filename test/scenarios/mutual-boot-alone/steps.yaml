@@ -1,0 +1,36 @@
+- cron on pve1 pve2
+- join
+- kill pve1
+- as pve2
+- run failover --node pve1 --confirm-off pve1 --yes
+- kill pve2
+- revive pve1
+- wait 3m
+- as pve1
+- run fence confirm pve2
+- kill pve1
+- revive pve2
+- pve1 loses all of pve2
+- wait 1m
+- revive pve1
+- wait 3m
+- cron
+- expect nothing runs of web
+- expect decision of web is blocked clusters
+- pve1 regains ping of pve2
+- run fence confirm pve2
+- cron
+- expect said /`pct start 101`/
+- expect nothing runs of web
+- kill pve2
+- links well
+- run fence confirm pve2
+- cron
+- expect running web on pve1
+- cron 3
+- expect running db on pve1
+- revive pve2
+- cron on pve1 pve2, 3 times
+- join
+- expect running web on pve2
+- expect running db on pve1

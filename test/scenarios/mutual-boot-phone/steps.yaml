@@ -1,0 +1,40 @@
+- cron on pve1 pve2
+- join
+- as pve1
+- run audit
+- expect said /ProxWarden starts web and db only once the other node responds/
+- expect said /Proxmox VE starts ntfy at every boot/
+- expect no finding boot-needs-guest
+- inventory all-wait.yaml
+- expect finding boot-needs-guest
+- inventory inventory.yaml
+- kill pve1
+- kill pve2
+- revive pve1
+- cron 5
+- expect running ntfy on pve1
+- expect buttons Review failover
+- press /Review/
+- cron
+- join
+- expect phone /Starts here. web\..*db moves to pve1/
+- press /cord/
+- cron
+- join
+- cron
+- expect running web on pve1
+- expect running db on pve1
+- kill pve1
+- revive pve1
+- cron 5
+- expect nothing runs of db
+- press /Review/
+- cron
+- join
+- expect buttons pve2's power cord is pulled
+- press /cord/
+- cron
+- join
+- cron
+- expect running web on pve1
+- expect running db on pve1

@@ -1,0 +1,19 @@
+- cron on pve1 pve2
+- join
+- kill pve1
+- cut pve2
+- revive pve1
+- as pve1
+- cron 5
+- expect said /`proxwarden fence off pve2\/pve2 --yes pve2`/
+- expect plug pve2 on
+- press /Review/
+- cron
+- join
+- expect buttons Power off pve2 and start guests
+- press /Power off/
+- cron
+- join
+- expect plug pve2 off
+- cron
+- expect running web on pve1

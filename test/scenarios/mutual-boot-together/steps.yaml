@@ -1,0 +1,36 @@
+- cron on pve1 pve2
+- join
+- kill pve1
+- kill pve2
+- canary 10.0.0.1:53 down
+- canary 10.0.0.9:8007 down
+- revive pve1
+- cron on pve1 pve2, 2 times
+- join
+- expect nothing runs of web
+- expect not said /blocked/
+- revive pve2
+- cron on pve1 pve2
+- join
+- expect running web on pve1
+- expect running db on pve2
+- canary 10.0.0.1:53 up
+- canary 10.0.0.9:8007 up
+- cron on pve1 pve2
+- join
+- kill pve1
+- as pve2
+- run failover --node pve1 --confirm-off pve1 --yes
+- expect running web on pve2
+- kill pve2
+- revive pve1
+- as pve1
+- cron 5
+- expect alert for web
+- expect said /`proxwarden fence confirm pve2\/pve2`/
+- expect nothing runs of web
+- revive pve2
+- cron on pve1 pve2, 2 times
+- join
+- expect running web on pve2
+- expect running db on pve2
