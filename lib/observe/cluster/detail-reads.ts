@@ -44,6 +44,12 @@ const IDENTITY_STALE_MS = 3_600_000;
 const STALE_READS_MIN = 10;
 const STALE_READS_RUNS = 30;
 
+interface KnownCopy {
+  readonly node: string;
+  readonly vmid: number;
+  readonly readAt: number;
+}
+
 interface DetailPlan {
   /** The assessments that this plan is based on. The next read changes the observation, which makes them stale. */
   readonly assessments: readonly Assessment[];
@@ -68,7 +74,8 @@ export function planDetailReads(input: ObserveInput, observation: Observation): 
   const targets: Target[] = [];
   const now = runtime.clock.now();
   const details = new Map<string, { node: string; vmid: number }[]>();
-  const stale = new Map<string, { node: string; vmid: number; readAt: number }[]>();
+  const stale = new Map<string, KnownCopy[]>();
+  const moved = new Map<string, KnownCopy[]>();
   const troubled = new Map<string, Set<string>>();
   for (const { cluster, node } of suspects)
     troubled.set(cluster, (troubled.get(cluster) ?? new Set()).add(node));
@@ -96,9 +103,11 @@ export function planDetailReads(input: ObserveInput, observation: Observation): 
       record.onbootBefore !== undefined ||
       // No list shows the other instance's claim.
       inventory.mutual !== undefined;
-    // No list shows that a copy's notes were edited.
-    if (!unknown && current !== null && (current.epoch > 0 || now - identity.readAt > IDENTITY_STALE_MS))
-      addTo(stale, current.cluster, { ...current, readAt: identity.readAt });
+    if (!unknown && current !== null) {
+      const known = { ...current, readAt: identity.readAt };
+      if (now - known.readAt > IDENTITY_STALE_MS) addTo(stale, current.cluster, known);
+      else if (current.epoch > 0 && !trouble) addTo(moved, current.cluster, known);
+    }
     const useCached = input.useCachedCopies === true && !trouble && record.onbootBefore === undefined;
     const isKnown = (cluster: string, ref: GuestView): boolean => {
       const view = observation.clusters[cluster];
@@ -160,8 +169,13 @@ export function planDetailReads(input: ObserveInput, observation: Observation): 
     for (const copy of [copies.current, ...copies.superseded])
       if (copy !== null) addTo(details, copy.cluster, copy);
   for (const [cluster, list] of stale)
-    for (const entry of list.toSorted((a, b) => a.readAt - b.readAt).slice(0, staleReadBudget(list.length)))
+    for (const entry of nextInTurn(list, STALE_READS_MIN)) addTo(details, cluster, entry);
+  // No list shows that a copy's notes were edited. Scheduled runs take turns, so that moves don't add to their cost.
+  for (const [cluster, list] of moved) {
+    const readable = list.filter(({ node }) => apiResponds(observation.clusters[cluster], node));
+    for (const entry of nextInTurn(readable, input.useCachedCopies === true ? 1 : STALE_READS_MIN))
       addTo(details, cluster, entry);
+  }
   return { assessments, due, targets, details, troubled, failing, moving };
 }
 
@@ -178,11 +192,12 @@ function standbyCandidates(
 }
 
 /**
- * How many stale identities are refreshed in one run: all in a small cluster, only some in a large one. This way no run
- * has to read a thousand just because they were first read together.
+ * The copies that one run reads again: those read longest ago, and more than `atLeast` only in a large cluster. This way
+ * no run has to read a thousand just because they were first read together.
  */
-function staleReadBudget(count: number): number {
-  return Math.max(STALE_READS_MIN, Math.ceil(count / STALE_READS_RUNS));
+function nextInTurn(copies: readonly KnownCopy[], atLeast: number): KnownCopy[] {
+  const count = Math.max(atLeast, Math.ceil(copies.length / STALE_READS_RUNS));
+  return copies.toSorted((a, b) => a.readAt - b.readAt).slice(0, count);
 }
 
 /** The second round of reads. */

@@ -146,3 +146,5 @@
 'warning of preflight': storages-job-keeps-lock
 'failover: wait for boot order': boot-order-in-failover
 'warning of delete test copy': failback-archive-node-dies
+'notes: this is the current copy of web.': moved-guests-quiet-run
+'notes: this is the current copy of db.': moved-guests-quiet-run

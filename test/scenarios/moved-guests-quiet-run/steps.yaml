@@ -1,0 +1,13 @@
+- default output
+- cron
+- run failover web --planned --to pve3
+- run failover db --planned --to pve3
+- cron 2
+- expect at most 1000 reads
+- cron
+- expect at most 14 reads
+- api PUT /nodes/pve3/lxc/1000101/config description=ask-before-updates
+- api PUT /nodes/pve3/lxc/1000102/config description=ask-before-updates
+- cron 2
+- expect notes of guest 1000101 /epoch=1 /
+- expect notes of guest 1000102 /epoch=1 /
