@@ -183,7 +183,15 @@ export class Lab implements LabControl {
   /** For faults of storages and backup servers, and for volumes that root creates. */
   get storages(): Pick<
     Storages,
-    'servers' | 'spoilChunk' | 'misread' | 'killTar' | 'notesOf' | 'addDisk' | 'harmed' | 'restores'
+    | 'servers'
+    | 'spoilChunk'
+    | 'misread'
+    | 'killTar'
+    | 'notesOf'
+    | 'addDisk'
+    | 'harmed'
+    | 'restores'
+    | 'expired'
   > {
     return this.#world.storages;
   }

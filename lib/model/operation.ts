@@ -127,6 +127,19 @@ export const Operation = z.object({
     archive: z.object({ volid: z.string(), upid: z.string() }).optional(),
     /** A backup whose restores have aborted, and their tasks; absent: there is none. */
     unreadable: z.object({ volid: z.string(), upids: z.array(z.string()) }).optional(),
+    /**
+     * The search for a snapshot without a bad chunk: how many have failed, the oldest of them and its chunk, the newest
+     * that has restored, and when the first one did. Absent: no restore has met a bad chunk.
+     */
+    search: z
+      .object({
+        failures: z.number().int(),
+        bad: z.string(),
+        chunk: z.string(),
+        good: z.string().optional(),
+        foundAt: z.number().optional(),
+      })
+      .optional(),
     /** A copy whose restores ended with OK but left it incomplete, and their tasks; absent: there is none. */
     incomplete: z.object({ node: z.string(), vmid: z.number().int(), upids: z.array(z.string()) }).optional(),
     /** ProxWarden has set `protected` on that volid and has to clear it. */

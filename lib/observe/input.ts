@@ -22,8 +22,8 @@ export interface ObserveInput {
   readonly focus?: ReadonlySet<string> | undefined;
   /** Nodes that may have a copy that is no longer in any list. Their fences are read as well. */
   readonly suspects?: readonly { readonly cluster: string; readonly node: string }[] | undefined;
-  /** false: skips backups, which take a while to read. `recent`: inspects more than the best one. Default true. */
-  readonly backups?: boolean | 'recent' | undefined;
+  /** false: skips backups, which take a while to read. Default true. */
+  readonly backups?: boolean | undefined;
   /** A backup (volid) that the operator has requested. It is read regardless of which copy it belongs to. */
   readonly requestedBackup?: string | undefined;
   /** false: skips service checks, for cases where an online node's status is enough. Default true. */

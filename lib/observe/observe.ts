@@ -11,6 +11,7 @@ import { withConfirmationsSince } from '../decide/nodes/silent-peer.ts';
 import { unreachableForMs } from '../decide/nodes/unreachable-since.ts';
 import { pingNode } from './nodes/node-ping.ts';
 import { probeAll } from './checks/probe-pool.ts';
+import { addBackupLocks } from './backups/backup-locks.ts';
 import { addFences, watchdogReads } from './nodes/fences.ts';
 import { addDetails, withLastingFacts } from './cluster/view-details.ts';
 import { addOtherNode } from './nodes/booted-alone.ts';
@@ -295,7 +296,6 @@ async function refreshStaleViews(
         spaceGrants,
         lacksNetworkPrivilege,
         powerTasks,
-        backupLocks,
         dumps,
         silentConfigs,
       } = before;
@@ -329,7 +329,6 @@ async function refreshStaleViews(
         ...(spaceGrants === undefined ? {} : { spaceGrants }),
         ...(lacksNetworkPrivilege === undefined ? {} : { lacksNetworkPrivilege }),
         ...(powerTasks === undefined ? {} : { powerTasks }),
-        ...(backupLocks === undefined ? {} : { backupLocks }),
         ...(dumps === undefined ? {} : { dumps }),
         ...(before.outdated === undefined ? {} : { outdated: before.outdated }),
         ...(silentConfigs === undefined ? {} : { silentConfigs }),
@@ -343,8 +342,10 @@ async function refreshStaleViews(
     ...old.map(async ({ cluster }) => {
       const view = observation.clusters[cluster];
       const d = detailDeps.get(cluster);
-      if (view !== undefined && view.via !== null && d !== undefined)
-        await addDetails(view, details.get(cluster) ?? [], d);
+      if (view === undefined || view.via === null || d === undefined) return;
+      await addDetails(view, details.get(cluster) ?? [], d);
+      // A backup may have started since the first reads, and its lock must not pass for a stale one.
+      await addBackupLocks(view, d);
     }),
   ]);
 }

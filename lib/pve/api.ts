@@ -244,8 +244,8 @@ export interface PveApi extends PveReads {
       notes: string;
       /** Lets PVE prune afterwards by the storage's own retention. Default false. */
       prune?: boolean;
-      /** Fails at once if another backup is running on the node, instead of waiting for hours. Default false. */
-      now?: boolean;
+      /** How long to wait for another backup on the node. Default: three hours. */
+      lockWaitMinutes?: number | undefined;
       /** Protects the backup from pruning and deletion. Default false. */
       protect?: boolean;
       /** Overrides a node's default of metadata mode, which misses changes that keep a file's size and time. */

@@ -50,7 +50,7 @@ export function vzdumpCall(node: string, request: Request<'vzdump'> & GuestRef):
       compress: 'zstd',
       remove: request.prune === true,
       'notes-template': notesTemplate(request.notes),
-      ...(request.now === true ? { lockwait: 0 } : {}),
+      ...(request.lockWaitMinutes === undefined ? {} : { lockwait: request.lockWaitMinutes }),
       ...(request.protect === true ? { protected: true } : {}),
       ...(request.readAll === true ? { 'pbs-change-detection-mode': 'data' } : {}),
     },

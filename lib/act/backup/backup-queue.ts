@@ -4,7 +4,7 @@
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { waitingFor } from '../../util/waits.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
-import { runningBackupText } from '../../decide/backups/node-busy.ts';
+import { dueJob, runningBackupText, type DueJob } from '../../decide/backups/node-busy.ts';
 import { BlockedError, messageOf, PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { Operation } from '../../model/operation.ts';
 import { hasBegun, phaseOf } from '../../model/phase.ts';
@@ -21,11 +21,13 @@ const POLL_INTERVAL_MS = 5_000;
 const RECHECK_MS = 60_000;
 /** How long Proxmox VE itself lets a backup wait for another one. */
 const WAIT_MAX_MS = 3 * 3_600_000;
+/** How long a move that is under way waits for a backup that got ahead of it. A frequent job has ended by then. */
+export const SHORT_WAIT_MINUTES = 3;
 
 /**
- * Waits until the node of an online source has no other backup to run. `recheck` is called periodically during the
- * wait, and throws if the move must no longer proceed. An automatic or interrupted move throws CancelledError instead
- * of waiting, and the next run decides again.
+ * Waits until the node of an online source has no other backup to run. A planned move also lets a job go first that is
+ * about to start. `recheck` is called periodically during the wait, and throws if the move must no longer proceed. An
+ * automatic or interrupted move throws CancelledError instead of waiting, and the next run decides again.
  */
 export async function waitForBackupSlot(
   context: OperationContext,
@@ -34,9 +36,8 @@ export async function waitForBackupSlot(
 ): Promise<void> {
   const { op } = context;
   if (!isBackedUpFirst(action) || hasBegun(op, 'stopSource')) return;
-  const why = await blockingBackup(context, action.from).catch((error: unknown) =>
-    ignorePveError(error, context),
-  );
+  const backupAhead = queueWatch(context, action);
+  const why = await backupAhead().catch((error: unknown) => ignorePveError(error, context));
   if (why === null) return;
   if (action.mode === 'automatic') throw new CancelledError(`postponed: ${why}`);
   if (op.steps.some(({ name }) => name === WAIT_STEP))
@@ -47,16 +48,43 @@ export async function waitForBackupSlot(
     container: op.container,
     text: `${why}; a node runs one backup at a time, so ${guestLabel(action.from)} keeps running until its turn`,
   });
-  await runStep(context, { name: WAIT_STEP, run: (c) => wait(c, action.from, recheck) });
+  await runStep(context, { name: WAIT_STEP, run: (c) => wait(c, action.from, backupAhead, recheck) });
 }
 
-async function wait(context: OperationContext, from: Copy, recheck: () => Promise<unknown>): Promise<string> {
+/** Returns a function that describes what the move has to wait for, or returns null. It throws PveError. */
+function queueWatch(context: OperationContext, { from, mode }: FailoverAction): () => Promise<string | null> {
+  const { clock } = context.runtime;
+  // Only one start of a job is awaited: a job that runs every minute is always about to start.
+  let due: DueJob | null | undefined = mode === 'planned' ? undefined : null;
+  return async () => {
+    const running = await blockingBackup(context, from);
+    if (running !== null && due !== undefined) due = null;
+    if (running !== null) return running;
+    if (due === undefined) due = await readDueJob(context, from);
+    return due !== null && clock.now() < due.startedBy ? `backup job ${due.id} may be about to start` : null;
+  };
+}
+
+async function readDueJob({ apis, runtime, signal }: OperationContext, from: Copy): Promise<DueJob | null> {
+  const inspect = apis.get(from.cluster)?.inspect;
+  const jobs = (await inspect?.backupJobs({ signal })) ?? [];
+  if (inspect === undefined || jobs.every(({ nextRunAt }) => nextRunAt === undefined)) return null;
+  const nodeNow = await inspect.nodeTime(from.node, { signal });
+  return dueJob(jobs, { node: from.node, nodeNow, now: runtime.clock.now() });
+}
+
+async function wait(
+  context: OperationContext,
+  from: Copy,
+  backupAhead: () => Promise<string | null>,
+  recheck: () => Promise<unknown>,
+): Promise<string> {
   const { op, reporter, signal } = context;
   const { clock } = context.runtime;
   const begun = clock.now();
   let checkedAt = begun;
   for (;;) {
-    const why = await blockingBackup(context, from).catch(async (error: unknown) => {
+    const why = await backupAhead().catch(async (error: unknown) => {
       rethrowUnlessRequestFailed(error, signal);
       await recheck();
       return messageOf(error);
@@ -82,19 +110,27 @@ async function wait(context: OperationContext, from: Copy, recheck: () => Promis
   }
 }
 
-/** Checks just before the stop that no other backup has started in the meantime. Throws BlockedError. */
-export async function assertBackupSlotFree(context: OperationContext, action: FailoverAction): Promise<void> {
-  if (!isBackedUpFirst(action)) return;
-  const why = await blockingBackup(context, action.from).catch((error: unknown) =>
-    ignorePveError(error, context),
-  );
-  if (why !== null)
-    throw new BlockedError(
-      `${guestLabel(action.from)} was not stopped because its backup would have to wait: ${why}`,
-    );
+/**
+ * Waits just before the stop for a backup that has started in the meantime, and returns whether there was one. Throws
+ * BlockedError if it takes too long.
+ */
+export async function waitForLateBackup(context: OperationContext, action: FailoverAction): Promise<boolean> {
+  if (!isBackedUpFirst(action)) return false;
+  const { from } = action;
+  const { clock } = context.runtime;
+  const until = clock.now() + SHORT_WAIT_MINUTES * 60_000;
+  for (let hasWaited = false; ; hasWaited = true) {
+    const why = await blockingBackup(context, from).catch((error: unknown) => ignorePveError(error, context));
+    if (why === null) return hasWaited;
+    if (clock.now() >= until)
+      throw new BlockedError(
+        `${guestLabel(from)} was not stopped because its backup would have to wait: ${why}`,
+      );
+    await waitingFor(`the running backup on ${from.node}`, clock.sleep(POLL_INTERVAL_MS, context.signal));
+  }
 }
 
-/** Whether PVE refused a no-wait backup because another backup is running. */
+/** Whether PVE refused a backup because another one ran for too long. */
 export function isBackupBusyError(error: unknown): boolean {
   return error instanceof PveError && error.message.includes("can't acquire lock '/var/run/vzdump.lock'");
 }

@@ -3,22 +3,17 @@
  * archive, it is marked as damaged and the next usable backup is used. If only one node is left, the next backup is
  * used too, but nothing is marked.
  */
-import {
-  acceptLossCommand,
-  chooseBackup,
-  type BackupRules,
-  byPreference,
-} from '../../decide/backups/choose.ts';
-import { withDamageMark } from '../../decide/backups/damaged.ts';
-import { knownMacs } from '../../decide/backups/identity.ts';
+import { acceptLossCommand, chooseBackup } from '../../decide/backups/choose.ts';
+import { usableInGroup } from '../../decide/backups/chunk-search.ts';
+import { verificationAdvice, withDamageMark } from '../../decide/backups/damaged.ts';
 import { BlockedError, FailedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
-import { diagnoseReadFailure } from './restore-read-errors.ts';
-import { removeBackupProtection, protectBackup } from './protect.ts';
-import { observeGuestFresh } from '../operation/observe-fresh.ts';
+import { chooseOlderBackup, listAround, type BackupListing } from './older-backup.ts';
+import { diagnoseReadFailure, type RestoreReadFailure } from './restore-read-errors.ts';
+import { protectBackup, releaseReplacedBackup } from './protect.ts';
 import { CancelledError } from '../operation/outcome.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { hasSeveralStorages, isSameBackup } from '../../model/inventory/backup-storages.ts';
@@ -26,7 +21,7 @@ import { hasSeveralStorages, isSameBackup } from '../../model/inventory/backup-s
 /** How often a node tries the archive if there is no other node. */
 const TRIES_PER_NODE = 2;
 /** Older marks refer to archives that retention has removed. */
-const MARKS_MAX = 200;
+const MARKS_MAX = 500;
 
 /**
  * Returns whether to retry a failed restore on the same node, with the same archive or with the next usable one, which
@@ -59,7 +54,7 @@ export async function prepareRestoreRetry(
     await switchToNextBackup(
       context,
       action,
-      { volid, is: `${volid} is damaged and cannot be restored (${why})` },
+      { ...readFailure, volid, is: `${volid} is damaged and cannot be restored (${why})` },
       warn,
     );
   } else if (times < TRIES_PER_NODE && hasAnotherNode(context, action))
@@ -70,10 +65,12 @@ export async function prepareRestoreRetry(
     warn(`the restore on ${node} failed while reading ${volid} (${why}); retrying once`);
   else {
     const is = `${node} cannot read ${volid} (${why}), and no other node is left to try`;
-    await switchToNextBackup(context, action, { volid, is }, warn).catch(async (ended: unknown) => {
-      if (ended instanceof CancelledError) await recordUnreadable(context, volid, `${cluster}/${node}`);
-      throw ended;
-    });
+    await switchToNextBackup(context, action, { ...readFailure, volid, is }, warn).catch(
+      async (ended: unknown) => {
+        if (ended instanceof CancelledError) await recordUnreadable(context, volid, `${cluster}/${node}`);
+        throw ended;
+      },
+    );
   }
   record.task = null;
   return true;
@@ -109,13 +106,8 @@ function newestMarks<Mark extends { readonly at: number }>(
 
 /** Marks a backup as damaged, in the state and, if possible, in the backup's own notes. */
 export async function markDamaged(context: OperationContext, volid: string, why: string): Promise<void> {
-  const { guest, state, runtime, reporter, op, signal } = context;
-  const now = runtime.clock.now();
-  // Another of the guest's storages may have an intact archive of the same name.
-  const key = hasSeveralStorages(guest) ? volid : archiveOf(volid);
-  await state.update((s) => {
-    s.damagedBackups = newestMarks({ ...s.damagedBackups, [key]: { at: now, why } });
-  });
+  const { reporter, op, signal } = context;
+  await recordDamage(context, [volid], why);
   const target = op.data.target ?? op.action?.target;
   if (target === undefined) return;
   try {
@@ -141,55 +133,79 @@ export async function markDamaged(context: OperationContext, volid: string, why:
 async function switchToNextBackup(
   context: OperationContext,
   action: FailoverAction,
-  { volid: readFailure, is }: { readonly volid: string; readonly is: string },
+  {
+    volid: readFailure,
+    is,
+    chunk,
+    damaged,
+  }: RestoreReadFailure & { readonly volid: string; readonly is: string },
   warn: (text: string) => void,
 ): Promise<void> {
-  const { op, guest, runtime, state } = context;
+  const { op, guest } = context;
+  const advice = chunk !== null && damaged ? `; ${verificationAdvice(readFailure)}` : '';
   // While the source is online, only an operator may fall back to an older backup.
   if (action.sourceAlive)
-    throw new BlockedError(`${op.container}: ${is}`, {
+    throw new BlockedError(`${op.container}: ${is}${advice}`, {
       hint: `check the backup storage, then run \`proxwarden failover ${op.container} --planned\`, which creates a new backup`,
     });
-  const observation = await observeGuestFresh(context, guest, {
-    backups: 'recent',
-    requestedBackup: readFailure,
-  });
-  const record = state.read().containers[op.container];
-  const now = runtime.clock.now();
-  const macs = knownMacs(guest, action.from, observation, record);
-  const rules: BackupRules = { guest, current: action.from, macs, now };
-  const { backups } = observation;
+  const listing = await listAround(context, action, readFailure);
+  const { backups, rules } = listing;
   const isDamagedBackup = (b: BackupView | null): boolean =>
     b !== null && isSameBackup(guest, b.volid, readFailure);
   const withoutMark = backups.map((b): BackupView => (isDamagedBackup(b) ? { ...b, damaged: null } : b));
   // Fall back only if the unreadable backup was chosen automatically, not named by an operator.
   const replaced = action.volid !== null && !isSameBackup(guest, action.volid, readFailure);
-  const ours = replaced || isDamagedBackup(chooseBackup(withoutMark, rules).chosen);
-  // Newer backups were skipped or are unusable.
-  const failed = backups.find(isDamagedBackup);
-  const { chosen, tooOld } = chooseBackup(
-    backups.filter((b) =>
-      failed === undefined ? b.at < (op.data.backupAt ?? now) : byPreference(guest)(failed, b) < 0,
-    ),
-    rules,
-  );
-  if (!ours) throw new CancelledError(`${is}; this backup was requested explicitly, so no other is tried`);
+  if (!replaced && !isDamagedBackup(chooseBackup(withoutMark, rules).chosen))
+    throw new CancelledError(`${is}; this backup was requested explicitly, so no other is tried${advice}`);
+  const { search } = op.data;
+  if (chunk !== null && search?.bad !== readFailure) {
+    if (damaged && search?.chunk === chunk) await markSkipped(context, listing, search.bad);
+    op.data.search = { ...search, failures: (search?.failures ?? 0) + 1, bad: readFailure, chunk };
+  }
+  const { chosen, tooOld } = await chooseOlderBackup(context, listing);
   if (chosen === null) {
-    const none = `${is}; no other usable backup is within backup.maxAge`;
+    const none = `${is}; no other usable backup is within backup.maxAge${advice}`;
     throw new CancelledError(
       tooOld === null
         ? none
         : `${none}. To use an older backup, run ${acceptLossCommand(guest, tooOld, rules)}`,
     );
   }
-  try {
-    await removeBackupProtection(context);
-  } catch (error) {
-    rethrowUnlessRequestFailed(error, context.signal);
-    warn(`${readFailure} stays protected: ${messageOf(error)}`);
-    op.data.weProtected = false;
-  }
+  await releaseReplacedBackup(context);
   op.data.volid = chosen.volid;
   await protectBackup(context, action);
   warn(`${is}; using ${chosen.volid} instead`);
+}
+
+/** The snapshots between two that fail at the same chunk have inherited it too. Only the state records that. */
+async function markSkipped(
+  context: OperationContext,
+  { backups, failed, rules }: BackupListing,
+  newer: string,
+): Promise<void> {
+  const until = backups.find(({ volid }) => isSameBackup(context.guest, volid, newer))?.at;
+  if (failed === undefined || until === undefined) return;
+  const between = usableInGroup(backups, failed, rules).filter(({ at }) => at > failed.at && at < until);
+  const why = 'the backups before and after it fail at the same chunk';
+  await recordDamage(
+    context,
+    between.map(({ volid }) => volid),
+    why,
+  );
+}
+
+async function recordDamage(
+  { guest, runtime, state }: OperationContext,
+  volids: readonly string[],
+  why: string,
+): Promise<void> {
+  const mark = { at: runtime.clock.now(), why };
+  // Another of the guest's storages may have an intact archive of the same name.
+  const keys = volids.map((volid) => (hasSeveralStorages(guest) ? volid : archiveOf(volid)));
+  await state.update((s) => {
+    s.damagedBackups = newestMarks({
+      ...s.damagedBackups,
+      ...Object.fromEntries(keys.map((key) => [key, mark])),
+    });
+  });
 }

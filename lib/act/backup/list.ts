@@ -7,6 +7,7 @@ import type { Lineage } from '../../model/copies/lineage.ts';
 import { standbyVmids } from '../../model/copies/standby.ts';
 import { poolSize, vmidOfEpoch } from '../../model/inventory/vmid-pool.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
+import { parseBackupNotes } from '../../decide/backups/notes.ts';
 import { FailedError } from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { readBackupStorage } from '../../observe/backups/backups.ts';
@@ -43,7 +44,7 @@ export function listingNode({ nodes }: GuestBackups, volid: string): string {
  * Throws InconclusiveError without a quorate view, and FailedError if the guest is not in the cluster or no responding
  * node can list any of its backup storages. `despiteOutage`: without a quorate view, any node that responds is asked for
  * the backups of the last known copy. Nothing may be changed on that basis. Without `all`, reads only the configs of
- * recent and protected backups, of the `requested` one, and of the one that a failover would use.
+ * recent and protected backups, of ProxWarden's own if `own` is set, of the `requested` one, and of the one that a failover would use.
  */
 export async function listGuestBackups(
   context: ActContext,
@@ -51,8 +52,9 @@ export async function listGuestBackups(
   {
     despiteOutage = false,
     all = true,
+    own = false,
     requested,
-  }: { despiteOutage?: boolean; all?: boolean; requested?: string } = {},
+  }: { despiteOutage?: boolean; all?: boolean; own?: boolean; requested?: string } = {},
 ): Promise<GuestBackups> {
   const { name, vmid } = guest;
   const observation = await observeGuestFresh(context, guest, { backups: false });
@@ -86,6 +88,8 @@ export async function listGuestBackups(
     now: context.runtime.clock.now(),
     atLeast: RECENT_BACKUPS,
   };
+  const isOfInterest = (backup: BackupView): boolean =>
+    backup.protected || (own && parseBackupNotes(backup.notes)?.container === name);
   const hasAlternatives = hasSeveralStorages(guest);
   await addStorageHosts({ ...context, state }, observation, [{ guest, current }]);
   const lists = await Promise.all(
@@ -99,7 +103,7 @@ export async function listGuestBackups(
         storage,
         wanted: new Set([...vmids, ...standbyVmids(vmid)]),
         toInspect: (listed) =>
-          all ? listed : [...listed.filter((backup) => backup.protected), ...nextToInspect(listed, search)],
+          all ? listed : [...listed.filter(isOfInterest), ...nextToInspect(listed, search)],
         damaged: state.damagedBackups,
         hasAlternatives,
         through: hasAlternatives && isLocal ? current.node : undefined,

@@ -1,20 +1,28 @@
 /**
  * Protects the last backup from before an outage, however the outage is handled, and removes the protection when the
- * backup is no longer needed.
+ * backup is no longer needed. That happens at the first failed check, because a frequent job prunes within minutes.
  */
 import { assess } from '../../decide/decide.ts';
-import { lastBackupBefore } from '../../decide/backups/pre-outage.ts';
+import { healthyUntil, lastBackupBefore } from '../../decide/backups/pre-outage.ts';
+import { isMarkedDamaged } from '../../decide/backups/damaged.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import { messageOf, PveError, rethrowUnlessExpected, rethrowUnlessRequestFailed } from '../../util/errors.ts';
-import type { Verdict } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { GuestState, PreOutageBackup, State } from '../../model/state/state.ts';
 import { archiveOf, storageOf, vmidOfVolid } from '../../model/cluster/volid.ts';
+import { DeadlineError, withDeadline } from '../../util/clock.ts';
+import { readDueBackups } from '../../observe/backups/due-backups.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
+import type { Copy, Verdict } from '../../model/decision.ts';
+import { requestProtection, SnapshotLockedError } from '../operation/snapshot-lock.ts';
 import { nodesWithStorage } from '../../observe/backups/backups.ts';
 import type { ActContext } from '../operation/context.ts';
 import { NoQuorumError, quorateApi } from '../operation/steps.ts';
 import { mayAct } from '../../decide/instances.ts';
+
+/** The backups are not needed for a decision yet, so a hung storage may delay the run only this long. */
+const EARLY_LISTING_MS = 15_000;
 
 /**
  * Protects and releases backups, and returns the new state. If a storage does not respond, all of its backups are left
@@ -28,32 +36,107 @@ export async function protectPreOutageBackups(
 ): Promise<State> {
   const { inventory, state } = context;
   const now = await restoreDroppedEntries(state);
-  const isQuiet = Object.values(now.containers).every(({ down, kept }) => !down && kept === undefined);
+  const isQuiet = Object.values(now.containers).every(
+    (record) => !record.down && record.kept === undefined && !hasJustFailed(record, observation),
+  );
   if (isQuiet || now.paused !== null) return now;
   const unreachableStorages = new Set<string>();
   const ifStorageReachable = async (backup: PreOutageBackup, ask: () => Promise<boolean>): Promise<void> => {
     const place = `${backup.cluster}/${storageOf(backup.volid)}`;
     if (!unreachableStorages.has(place) && !(await ask())) unreachableStorages.add(place);
   };
-  for (const { guest, copies } of assessWith(inventory, observation, now)) {
+  const assessments = assessWith(inventory, observation, now).filter(
+    ({ guest }) => !busy.has(guest.name) && guest.mode === 'protect',
+  );
+  const justFailed = assessments.flatMap(({ guest, copies }) =>
+    hasJustFailed(now.containers[guest.name], observation) &&
+    mayAct({ inventory, guest, copies, observation })
+      ? [guest]
+      : [],
+  );
+  const backups = [...observation.backups, ...(await listEarly(context, observation, justFailed))];
+  for (const { guest, copies } of assessments) {
     const record = now.containers[guest.name];
     const { current } = copies;
-    if (record === undefined || current === null || busy.has(guest.name) || guest.mode !== 'protect')
-      continue;
+    if (record === undefined || current === null) continue;
     const guestContext = { ...context, observation, guest };
     for (const kept of record.kept ?? []) {
-      if (kept.released === true) await ifStorageReachable(kept, () => release(guestContext, kept));
-      else await recordHealthySince(guestContext, kept, record.verdict);
+      const entry = await settleSuspicion(guestContext, kept, record, current);
+      if (entry.released === true) await ifStorageReachable(entry, () => release(guestContext, entry));
+      else if (entry.pending === true) await ifStorageReachable(entry, () => protect(guestContext, entry));
+      else await recordHealthySince(guestContext, entry, record.verdict);
     }
-    if (!record.down || record.downSince === null || !mayAct({ inventory, guest, copies, observation }))
-      continue;
-    const macs = knownMacs(guest, current, observation, record);
-    const last = lastBackupBefore(record.downSince, observation.backups, { guest, current, macs });
+    const since = healthyUntil(record);
+    if (since === null || !(record.down || justFailed.includes(guest))) continue;
+    if (!mayAct({ inventory, guest, copies, observation })) continue;
+    const rules = { guest, current, macs: knownMacs(guest, current, observation, record) };
+    const last =
+      lastBackupBefore(since, backups, rules) ?? lastBackupBefore(record.downSince ?? since, backups, rules);
     if (last === null || last.protected) continue;
     const backup = { cluster: last.cluster, volid: last.volid };
-    await ifStorageReachable(backup, () => protect(guestContext, backup));
+    if (record.kept?.some((kept) => kept.pending === true && isSameArchive(kept, backup)) === true) continue;
+    const entry = record.down ? backup : { ...backup, suspectedAt: since };
+    await ifStorageReachable(entry, () => protect(guestContext, entry));
   }
   return state.read();
+}
+
+/** Whether this run has counted the guest's first failure. */
+function hasJustFailed(record: GuestState | undefined, { at }: Observation): boolean {
+  return record?.failures === 1 && !record.down && (record.countedAt ?? 0) >= at;
+}
+
+/** Lists backups before a failover needs them. If that fails, they are protected once the guest is declared down. */
+async function listEarly(
+  context: ActContext,
+  observation: Observation,
+  guests: readonly ProtectedGuest[],
+): Promise<BackupView[]> {
+  if (guests.length === 0) return [];
+  try {
+    return await withDeadline(context.runtime.clock, EARLY_LISTING_MS, context.signal, (signal) =>
+      // The listing records its problems in the observation, where they would affect this run's decisions.
+      readDueBackups(
+        { ...context, state: context.state.read(), signal },
+        structuredClone(observation),
+        guests,
+      ),
+    );
+  } catch (error) {
+    if (!(error instanceof DeadlineError)) throw error;
+    return [];
+  }
+}
+
+/** Returns the entry, confirmed if the failed check has turned out to be an outage, and released if it has not. */
+async function settleSuspicion(
+  context: GuestContext,
+  kept: PreOutageBackup,
+  { down, failures }: GuestState,
+  current: Copy,
+): Promise<PreOutageBackup> {
+  const { suspectedAt, ...confirmed } = kept;
+  if (suspectedAt === undefined) return kept;
+  // An operator may fail the guest over before it is declared down.
+  if (!down && current.since <= suspectedAt) return failures === 0 ? { ...kept, released: true } : kept;
+  await storeEntry(context, kept, confirmed);
+  if (confirmed.pending !== true) reportProtected(context, confirmed);
+  return confirmed;
+}
+
+/**
+ * Keeps an intact backup in place of the kept ones that have turned out to be damaged. `isOurs`: the caller has protected
+ * it, and leaves the release to this module.
+ */
+export async function keepInsteadOfDamaged(
+  context: EntryContext,
+  backup: PreOutageBackup,
+  isOurs: boolean,
+): Promise<void> {
+  const state = context.state.read();
+  for (const kept of state.containers[context.guest.name]?.kept ?? [])
+    if (isMarkedDamaged(state, kept.volid)) await storeEntry(context, kept, { ...kept, released: true });
+  if (isOurs) await storeEntry(context, backup, backup);
 }
 
 /**
@@ -78,58 +161,73 @@ function keyOf(guest: string): string {
   return `kept ${guest}`;
 }
 
-type GuestContext = ActContext & { readonly observation: Observation; readonly guest: ProtectedGuest };
+type EntryContext = ActContext & { readonly guest: ProtectedGuest };
+type GuestContext = EntryContext & { readonly observation: Observation };
 
 /** Returns false if it is unknown whether the backup is protected. */
-async function protect(context: GuestContext, backup: PreOutageBackup): Promise<boolean> {
+async function protect(context: GuestContext, entry: PreOutageBackup): Promise<boolean> {
   const { guest, state, reporter } = context;
+  const { pending: _pending, ...backup } = entry;
   const before = state.read().containers[guest.name]?.kept?.find((kept) => isSameArchive(kept, backup));
+  const isSuspected = backup.suspectedAt !== undefined;
+  // A single failed check does not change what is kept for an outage.
+  if (isSuspected && before !== undefined && before.suspectedAt === undefined) return true;
   // Record it first, so that the next run knows about the protection if this process is killed now.
-  if (before === undefined) await storeEntry(context, backup, backup);
-  const refused = await setProtection(context, backup, true);
-  if (refused === undefined) return false;
-  if (refused === null) {
+  if (before === undefined) await storeEntry(context, backup, { ...backup, pending: true });
+  const result = await setProtection(context, backup, true);
+  if (result === 'unknown' || result === 'locked') return result === 'locked';
+  if (result === 'done') {
     await storeEntry(context, backup, backup);
-    const text = `${backup.volid} predates the outage and is protected until ${guest.name} has been healthy for a day`;
-    reporter.report({ kind: 'note', level: 'info', container: guest.name, text });
-  } else if (before?.refused !== refused) {
-    await storeEntry(context, backup, { ...backup, refused, pruned: await wouldBePruned(context, backup) });
-    const text = `${backup.volid} predates the outage but could not be protected from pruning (${refused})`;
+    if (!isSuspected) reportProtected(context, backup);
+  } else if (isSuspected) await storeEntry(context, backup, null);
+  else if (before?.refused !== result.refused) {
+    await storeEntry(context, backup, { ...backup, ...result, pruned: await wouldBePruned(context, backup) });
+    const text = `${backup.volid} predates the outage but could not be protected from pruning (${result.refused})`;
     reporter.report({ kind: 'note', level: 'warn', container: guest.name, text });
   }
   return true;
 }
 
+function reportProtected({ guest, reporter }: GuestContext, { volid }: PreOutageBackup): void {
+  const text = `${volid} predates the outage and is protected until ${guest.name} has been healthy for a day`;
+  reporter.report({ kind: 'note', level: 'info', container: guest.name, text });
+}
+
 /** Returns false if it is unknown whether the backup is released. */
 async function release(context: GuestContext, backup: PreOutageBackup): Promise<boolean> {
-  const refused = backup.refused === undefined ? await setProtection(context, backup, false) : null;
-  if (refused === undefined) return false;
+  const result = backup.refused === undefined ? await setProtection(context, backup, false) : 'done';
+  if (result === 'unknown' || result === 'locked') return result === 'locked';
   await storeEntry(context, backup, null);
+  // Its protection was not reported either.
+  if (result === 'done' && backup.suspectedAt !== undefined) return true;
   const text =
-    refused === null
+    result === 'done'
       ? `${backup.volid} is no longer protected`
-      : `${backup.volid} may still be protected (${refused})`;
+      : `${backup.volid} may still be protected (${result.refused})`;
   context.reporter.report({ kind: 'note', level: 'info', container: context.guest.name, text });
   return true;
 }
 
-/** Returns null on success, the reason if the request is refused, and undefined if the result is unknown. */
+/** `locked`: the next run retries, without a message. */
 async function setProtection(
   context: GuestContext,
   { cluster, volid }: PreOutageBackup,
   on: boolean,
-): Promise<string | null | undefined> {
+): Promise<'done' | 'locked' | 'unknown' | { readonly refused: string }> {
   const storage = storageOf(volid);
   const view = context.observation.clusters[cluster];
   const node = view === undefined ? undefined : nodesWithStorage(view, storage).nodes[0];
-  if (node === undefined) return undefined;
+  if (node === undefined) return 'unknown';
   try {
-    await (await quorateApi(context, cluster)).protectBackup(node, volid, on, { signal: context.signal });
-    return null;
+    await requestProtection(await quorateApi(context, cluster), { node, volid }, on, context.signal);
+    return 'done';
   } catch (error) {
     rethrowUnlessExpected(error, context.signal);
+    if (error instanceof SnapshotLockedError) return 'locked';
     if (!(error instanceof PveError || error instanceof NoQuorumError)) throw error;
-    return error instanceof PveError && error.outcome === 'refused' ? messageOf(error) : undefined;
+    return error instanceof PveError && error.outcome === 'refused'
+      ? { refused: messageOf(error) }
+      : 'unknown';
   }
 }
 
@@ -170,7 +268,7 @@ async function recordHealthySince(
 
 /** Stores `now` as the new entry of a kept backup; null: removes the entry. */
 async function storeEntry(
-  { guest, state }: GuestContext,
+  { guest, state }: EntryContext,
   backup: PreOutageBackup,
   now: PreOutageBackup | null,
 ): Promise<void> {
@@ -178,10 +276,14 @@ async function storeEntry(
     const record = s.containers[guest.name];
     if (record === undefined) return;
     const before = record.kept ?? [];
-    const kept = before.flatMap((earlier) => (isSameArchive(earlier, backup) ? (now ?? []) : [earlier]));
+    const old = before.find((earlier) => isSameArchive(earlier, backup));
+    let kept = before.flatMap((earlier) => (earlier === old ? (now ?? []) : [earlier]));
+    if (now !== null && old === undefined) kept.push(now);
     // After several outages, keep only the backups from before the first and the last: a token may protect only five.
-    if (now !== null && !before.some((earlier) => isSameArchive(earlier, backup)))
-      kept.splice(1, Infinity, ...kept.slice(1).map((older) => ({ ...older, released: true as const })), now);
+    if (now !== null && isOfOutage(now) && (old === undefined || !isOfOutage(old))) {
+      const first = kept.find(isOfOutage);
+      kept = kept.map((each) => (each === first || each === now ? each : { ...each, released: true }));
+    }
     if (kept.length > 0) record.kept = kept;
     else delete record.kept;
     const ours = kept.filter(({ refused }) => refused === undefined);
@@ -189,6 +291,10 @@ async function storeEntry(
     if (ours.length > 0) s.told[key] = ours.map(({ cluster, volid }) => `${cluster} ${volid}`).join('\n');
     else delete s.told[key];
   });
+}
+
+function isOfOutage({ suspectedAt, released }: PreOutageBackup): boolean {
+  return suspectedAt === undefined && released !== true;
 }
 
 function isSameArchive(backup: PreOutageBackup, other: PreOutageBackup): boolean {

@@ -8,6 +8,7 @@ import type { Operation } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { setProtection } from '../operation/read-back.ts';
+import { SnapshotLockedError } from '../operation/snapshot-lock.ts';
 import { isWarning, warning, type StepNote } from '../../model/step-note.ts';
 import { isSameBackup } from '../../model/inventory/backup-storages.ts';
 import { phaseOf } from '../../model/phase.ts';
@@ -55,6 +56,9 @@ export async function protectBackup(context: OperationContext, action: FailoverA
     // backup, but that risk is better than leaving the service down. If the protection may have been set, it is removed
     // at the end as if it had been.
     if (error.outcome !== 'unknown') op.data.weProtected = false;
+    // Nothing prunes a locked snapshot, and the restore locks it next. After an outage, later runs retry (pre-outage.ts).
+    if (error instanceof SnapshotLockedError)
+      return { note: `${error.message}, so it is not protected yet`, result: 'skipped' };
     return warning(`${volid} could not be protected from pruning while in use (${messageOf(error)})`);
   }
   return `${volid} is protected from pruning while in use`;
@@ -95,6 +99,9 @@ export async function removeBackupProtection(context: OperationContext): Promise
     await setProtection(context, api, { node, storage, volid }, false);
   } catch (error) {
     rethrowUnlessRequestFailed(error, context.signal);
+    // A later run removes the protection (release.ts).
+    if (error instanceof SnapshotLockedError)
+      return { note: `${error.message}, so it stays protected for now`, result: 'skipped' };
     if (error.outcome === 'refused') throw error;
     // The target has failed, but any other node with this storage can remove the protection.
     const other = await onlineNodeWithStorage(context, api, { node, storage });
@@ -103,6 +110,21 @@ export async function removeBackupProtection(context: OperationContext): Promise
   }
   op.data.weProtected = false;
   return `${op.data.volid} is no longer protected`;
+}
+
+/** Removes the protection of a backup that the operation no longer uses. A failure is only reported. */
+export async function releaseReplacedBackup(context: OperationContext): Promise<void> {
+  const { op, reporter, signal } = context;
+  let why = 'it is locked';
+  try {
+    await removeBackupProtection(context);
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, signal);
+    why = messageOf(error);
+  }
+  const text = `${op.data.volid ?? ''} stays protected: ${why}`;
+  if (op.data.weProtected) reporter.report({ kind: 'note', level: 'warn', container: op.container, text });
+  op.data.weProtected = false;
 }
 
 /** Another responding node that has the storage; null if there is none. */

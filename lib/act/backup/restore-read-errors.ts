@@ -2,7 +2,7 @@
  * Diagnoses a restore that failed while reading its archive: either the archive is damaged, or the node misreads it.
  */
 import { isTask } from '../../model/cluster/guest-kind.ts';
-import { readErrorIn } from '../../decide/backups/damaged.ts';
+import { badChunkIn, isMarkedDamaged, readErrorIn } from '../../decide/backups/damaged.ts';
 import { PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
 import { parseUpid } from '../../pve/replies/upid.ts';
@@ -16,10 +16,13 @@ const RECENT_MS = 3_600_000;
 export interface RestoreReadFailure {
   /** Where the restore failed. */
   readonly why: string;
+  /** The digest of the bad chunk; null: the backup is a file. */
+  readonly chunk: string | null;
   /** The node that read the archive. */
   readonly node: string;
   /**
-   * A second node also failed to read the backup, or the server lacks part of it. Otherwise the node may be at fault.
+   * A second node also failed to read the backup or that chunk, or the server lacks part of it. Otherwise the node may
+   * be at fault.
    */
   readonly damaged: boolean;
   /** How often this node failed to read the backup within the hour, in operations of this kind. */
@@ -41,7 +44,8 @@ export async function diagnoseReadFailure(
   if (!(error instanceof PveError) || error.outcome !== 'refused') return null;
   if (task?.upid == null || !isTask(task, 'restore')) return null;
   const api = await quorateApi(context, cluster);
-  const found = readErrorIn(await api.taskLog(task.upid, { signal }));
+  const log = await api.taskLog(task.upid, { signal });
+  const found = readErrorIn(log);
   if (found === null) return null;
   if (found.gone && !(await isConfigReadable(context, cluster, { node: task.node, volid }))) return null;
   const { unreadable } = op.data;
@@ -53,10 +57,14 @@ export async function diagnoseReadFailure(
   }
   const all = readFailuresOf(context, volid);
   const now = Math.max(...all.map(({ at }) => at));
+  const chunk = badChunkIn(log);
+  const { search } = op.data;
+  const isKnownBad = search?.chunk === chunk && isMarkedDamaged(context.state.read(), search.bad);
   return {
     why: found.why,
+    chunk,
     node: task.node,
-    damaged: found.gone || all.some(({ node }) => node !== task.node),
+    damaged: found.gone || isKnownBad || all.some(({ node }) => node !== task.node),
     times: all.filter(({ kind, node, at }) => kind === op.kind && node === task.node && now - at < RECENT_MS)
       .length,
   };

@@ -1,4 +1,5 @@
 /** Tests a backup during a non-urgent restore, so that a damaged archive is found before a failover needs it. */
+import { verificationAdvice } from '../../decide/backups/damaged.ts';
 import { FailedError } from '../../util/errors.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
@@ -39,8 +40,9 @@ export async function restoreWithRetry(
       if (readFailure === null) throw error;
       if (readFailure.damaged) {
         await markDamaged(context, what.volid, readFailure.why);
+        const advice = readFailure.chunk === null ? '' : `, but ${verificationAdvice(what.volid)}`;
         throw new DamagedBackupError(
-          `the backup is damaged and cannot be restored (${readFailure.why}); failovers no longer use it`,
+          `the backup is damaged and cannot be restored (${readFailure.why}); failovers no longer use it${advice}`,
           true,
         );
       }

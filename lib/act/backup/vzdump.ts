@@ -26,8 +26,8 @@ export interface BackupRequest {
   /** `stop` for a source that has been stopped; undefined: the mode follows from the inventory and the storages. */
   readonly mode?: BackupMode;
   readonly purpose: BackupPurpose;
-  /** Fails instead of waiting if the node is running another backup. */
-  readonly now?: boolean;
+  /** How long to wait if the node is running another backup. Default: three hours. */
+  readonly lockWaitMinutes?: number;
   /** For a kept archive, which is protected from its creation and prunes nothing. */
   readonly archive?: { readonly storage: string; readonly notes: string };
 }
@@ -126,7 +126,7 @@ async function dumpTo(
       issue: (to) =>
         to.vzdump(
           node,
-          { vmid, storage, mode, notes, prune, protect, readAll, now: what.now === true },
+          { vmid, storage, mode, notes, prune, protect, readAll, lockWaitMinutes: what.lockWaitMinutes },
           { signal },
         ),
     });

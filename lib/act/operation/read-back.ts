@@ -5,6 +5,7 @@ import type { Operation } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { isTagRefused } from '../../pve/http/failure.ts';
 import type { ActContext } from './context.ts';
+import { requestProtection } from './snapshot-lock.ts';
 import { retryWhileConfigLocked } from './config-lock.ts';
 import { quorateApi } from './steps.ts';
 
@@ -121,7 +122,10 @@ export async function setConfig(
   await writeAndVerify(context, {
     api,
     what: `config change of ${guestLabel(guest)} on ${node}`,
-    write: () => retryWhileConfigLocked(context, () => api.setConfig(node, vmid, changes, { signal })),
+    write: () =>
+      retryWhileConfigLocked(context, { ...guest, node, cluster: api.cluster }, () =>
+        api.setConfig(node, vmid, changes, { signal }),
+      ),
     isApplied: async () => {
       const now = await api.guestDetail(node, vmid, { signal });
       return (
@@ -166,7 +170,7 @@ export async function setProtection(
   await writeAndVerify(context, {
     api,
     what: `${on ? 'protection' : 'removal of the protection'} of ${volid}`,
-    write: () => api.protectBackup(node, volid, on, { signal }),
+    write: () => requestProtection(api, { node, volid }, on, signal),
     isApplied: async () =>
       (await api.backups(node, storage, { signal })).some((b) => b.volid === volid && b.protected === on),
   });

@@ -78,7 +78,7 @@ async function runTaskOnce(
 ): Promise<void> {
   const { op, operations } = context;
   let checkedAt: number | undefined;
-  return retryWhileConfigLocked(context, async () => {
+  return retryWhileConfigLocked(context, request, async () => {
     // The refused task has done nothing, so it must not be waited for again.
     if (checkedAt !== undefined) record.task = null;
     const interrupted = record.task;

@@ -11,7 +11,7 @@ import {
 import type { PveApi } from '../../pve/api.ts';
 import { prestartChecks } from '../../observe/checks/check-timeouts.ts';
 import { ensureBackupPossible } from '../backup/before-stop.ts';
-import { assertBackupSlotFree, isBackupBusyError } from '../backup/backup-queue.ts';
+import { isBackupBusyError, SHORT_WAIT_MINUTES, waitForLateBackup } from '../backup/backup-queue.ts';
 import { createBackup } from '../backup/vzdump.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
@@ -124,7 +124,7 @@ export async function stopToMove(
   if (record.task === null) {
     // This may be slow, so it comes first. The service may recover meanwhile.
     if (await ensureBackupPossible(context, action)) await look();
-    await assertBackupSlotFree(context, action);
+    if (await waitForLateBackup(context, action)) await look();
     await stopGate(context, guest, from);
     const responds = await apis.get(target.cluster)?.nodeAnswers(target.node, { signal, timeoutMs: 3_000 });
     if (responds !== true)
@@ -170,7 +170,7 @@ export async function backUpSource(
     mode: 'stop',
     epoch,
     purpose: 'before a failover',
-    now: true,
+    lockWaitMinutes: SHORT_WAIT_MINUTES,
   } as const;
   try {
     const made = await createBackup(context, record, what);
@@ -180,7 +180,7 @@ export async function backUpSource(
   } catch (error) {
     if (isBackupBusyError(error))
       throw new BlockedError(
-        `another backup started on ${node} in the meantime, and ${guestLabel(action.from)} is not kept stopped to wait for it${action.mode === 'automatic' ? '' : '; repeat the move, which then waits for that backup before stopping the guest'}`,
+        `another backup started on ${node} in the meantime, and ${guestLabel(action.from)} is not kept stopped for more than ${SHORT_WAIT_MINUTES} min to wait for it${action.mode === 'automatic' ? '' : '; repeat the move, which then waits for that backup before stopping the guest'}`,
         { cause: error },
       );
     throw await withLastBackupAdvice(context, action, error, 'backup');

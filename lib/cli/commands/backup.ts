@@ -99,7 +99,7 @@ async function list(session: Session, guests: readonly ProtectedGuest[], all: bo
     rows.push(...backups.map((b) => backupRow(b, rules, choice)));
   }
   const { io } = session.invocation;
-  const shown = all ? rows : recentRows(rows);
+  const shown = all ? rows : recentRows(rows, (row) => row.use || row.protected);
   await session.reporter.end();
   io.out(session.args.json ? toJson(rows) : backupTable(shown, now, io.columns));
   if (!session.args.json && shown.length < rows.length)
@@ -125,7 +125,7 @@ async function prune(
   for (const guest of guests) {
     const { keep } = guest.backup;
     if (keep === null) continue;
-    const found = await listGuestBackups(session, guest);
+    const found = await listGuestBackups(session, guest, { all, own: true });
     const entries = planPrune(session, guest, found, { keep, all });
     rows.push(...entries.map((entry) => pruneRow(guest.name, entry)));
     if (dryRun) continue;
@@ -138,7 +138,9 @@ async function prune(
   const sum = formatSize(marked.reduce((total, r) => total + r.size, 0));
   if (json) io.out(toJson(rows.map((r) => ({ ...r, removed: removed.includes(r.volid) }))));
   else {
-    io.out(pruneTable(rows, io.columns));
+    const shown = recentRows(rows, (row) => row.remove);
+    io.out(pruneTable(shown, io.columns));
+    if (shown.length < rows.length) printOut(io, `${rows.length - shown.length} older backups are kept too.`);
     io.out(
       dryRun
         ? `would remove ${marked.length} of ${rows.length} backups, ${sum}`

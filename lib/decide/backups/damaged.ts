@@ -4,6 +4,8 @@
  * Pure.
  */
 import type { BackupView } from '../../model/cluster/storage.ts';
+import { archiveOf } from '../../model/cluster/volid.ts';
+import type { State } from '../../model/state/state.ts';
 import { formatSize } from '../../util/units.ts';
 
 export interface ArchiveReadError {
@@ -49,6 +51,23 @@ export function readErrorIn(log: readonly string[]): ArchiveReadError | null {
   if (chunk !== undefined) return chunk[1];
   const line = log.find((each) => CORRUPT_ARCHIVE_ERRORS.some((pattern) => pattern.test(each)));
   return line === undefined ? null : { why: line.trim(), gone: false };
+}
+
+/** The digest of the chunk at which a restore from a backup server failed; null: the log names none. */
+export function badChunkIn(log: readonly string[]): string | null {
+  const line = log.find((each) => CHUNK_ERRORS.some(([pattern]) => pattern.test(each)));
+  return /[0-9a-f]{64}/.exec(line ?? '')?.[0] ?? null;
+}
+
+/** A backup reuses the chunks of its group's newest snapshot without checking them, unless that has failed to verify. */
+export function verificationAdvice(volid: string): string {
+  const group = /(?:ct|vm)\/\d+/.exec(volid)?.[0] ?? volid;
+  return `new backups inherit the damage until you verify the newest snapshot of ${group} on the backup server (Datastore > Content)`;
+}
+
+/** Whether the state lists the backup as damaged. */
+export function isMarkedDamaged({ damagedBackups }: Pick<State, 'damagedBackups'>, volid: string): boolean {
+  return (damagedBackups[volid] ?? damagedBackups[archiveOf(volid)]) !== undefined;
 }
 
 const DAMAGE_MARK = 'ProxWarden: damaged, ';

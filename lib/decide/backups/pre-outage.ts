@@ -9,6 +9,19 @@ import { chooseBackup, type BackupRules } from './choose.ts';
 import { createdAtByHostClock } from './clocks.ts';
 
 const DAY_MS = 86_400_000;
+/** If the last passed check is older than this, too much would be lost by distrusting all backups since. */
+const CHECK_GAP_MAX_MS = 5 * 60_000;
+
+/**
+ * The time before which backups are free of the current fault; null: the guest is not failing. A service may break at any
+ * time after its last passed check. A node's failure is in no backup.
+ */
+export function healthyUntil(record: GuestState): number | null {
+  const { lastHealthyAt, streak } = record;
+  const since = record.downSince ?? record.firstFailureAt;
+  if (since === null || lastHealthyAt === null || streak?.kind !== 'failing') return since;
+  return lastHealthyAt < since && since - lastHealthyAt <= CHECK_GAP_MAX_MS ? lastHealthyAt : since;
+}
 
 /** The newest intact backup created before `since`, regardless of its age; null: there is none. */
 export function lastBackupBefore(

@@ -1,6 +1,6 @@
 /** Which backups `backup prune` removes, and why it spares the others. Pure. */
 import type { RetentionPolicy } from '../../model/inventory/inventory.ts';
-import { chooseBackup, CLOCK_SLACK_MS } from './choose.ts';
+import { chooseBackup, CLOCK_SLACK_MS, isUninspected } from './choose.ts';
 import { createdAtByHostClock } from './clocks.ts';
 import { parseCopyKey } from '../copies/names.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
@@ -98,6 +98,8 @@ function isCoveredBySuccessor({ at, volid }: BackupView, heir: Lineage | undefin
   return (heir.whole === 'yes' && at <= heir.at) || (stemOf(own) === stemOf(source) && own <= source);
 }
 
+const NOT_OURS = 'not created by ProxWarden; pruned only with --all';
+
 /** Why a backup is no candidate, so that it is neither removed nor counted; null: it is one. */
 function exemptionReason(
   backup: BackupView,
@@ -109,15 +111,17 @@ function exemptionReason(
   if (backup.unfinished !== null) return `incomplete (${backup.unfinished})`;
   if (createdAtByHostClock(backup) > rules.now + CLOCK_SLACK_MS)
     return 'dated in the future; check the clocks';
+  const notes = parseBackupNotes(backup.notes);
+  // The configs of a job's older backups are not read.
+  if (isUninspected(backup) && !rules.all && notes?.container !== rules.guest.name) return NOT_OURS;
   const whose = identifyBackup(backup, rules);
   if (whose.kind === 'retired' && !isCoveredBySuccessor(backup, successors.get(whose.epoch)))
     return `belongs to a retired copy (generation ${whose.epoch}), and may contain data that exists nowhere else`;
   if (whose.kind !== 'current' && whose.kind !== 'retired') return whose.why;
   if (backup.verification === 'failed')
     return 'verification failed, so it does not count toward retention; remove it manually';
-  const notes = parseBackupNotes(backup.notes);
   const ours = notes !== null && notes.container === rules.guest.name && notes.epoch === whose.epoch;
-  return ours || rules.all ? null : 'not created by ProxWarden; pruned only with --all';
+  return ours || rules.all ? null : NOT_OURS;
 }
 
 const HOUR_MS = 3_600_000;

@@ -154,7 +154,9 @@ export function whyNotRemovable(input: LeftoverInput, old: Copy): string | null 
   if (old.epoch >= (copies.current?.epoch ?? 0)) return 'it has the same generation as the current copy';
   const proof = proofOf({ copy: old, observation, probes: [], inventory, state, now });
   if (proof.level !== 2) return `it is not proven to be stopped (${proof.rests.join('; ')})`;
-  if (detail.lock !== null) return `it is locked (${detail.lock})`;
+  // A job may back up the stopped copy every few minutes. Whatever removes the copy waits for that backup.
+  const isBeingBackedUp = view.backupLocks?.some(({ vmid, cut }) => vmid === old.vmid && !cut) === true;
+  if (detail.lock !== null && !isBeingBackedUp) return `it is locked (${detail.lock})`;
   if (detail.protection)
     return `it is protected; run \`${guestCommand(old, 'set', '--protection 0')}\` on ${old.node}`;
   if (detail.template) return 'it is a template';

@@ -44,7 +44,7 @@ export function runScheduler(world: World): void {
 
 /** Returns null if the job lists no guest of this node. A listed guest that does not exist fails on every node. */
 function startJob(world: World, job: BackupJobSpec, node: string): Task | null {
-  const { cfs, tasks, spec } = world;
+  const { cfs, tasks } = world;
   const vmids = [
     ...coveredBy(world, job).flatMap((guest) => (guest.node === node ? [guest.vmid] : [])),
     ...(job.vmids ?? []).filter((vmid) => cfs.find(vmid) === null),
@@ -64,7 +64,7 @@ function startJob(world: World, job: BackupJobSpec, node: string): Task | null {
       remove: options['remove'] !== '0',
       retention: job.prune,
       byMetadata: options['pbs-change-detection-mode'] === 'metadata',
-      isQuiet: spec.scheduler === 'quiet',
+      isScheduled: true,
       lockwait: Number(options['lockwait'] ?? 180),
       bwlimit: Number(options['bwlimit'] ?? 0),
       commandLine: `${job.vmids?.join(' ') ?? '--all 1'} --storage ${storage} --mode ${mode} --quiet 1`,

@@ -51,5 +51,8 @@ function lockHolders({ storages }: World, node: string): Task[] {
 function disconnect({ storages }: World, tasks: readonly Task[]): void {
   for (const archive of storages.archives)
     for (const task of tasks)
-      if (archive.lockedBy.delete(task) && archive.unfinished) storages.removeArchive(archive);
+      if (archive.lockedBy.delete(task) && archive.unfinished) {
+        storages.removeArchive(archive);
+        storages.expired.add(archive.volid);
+      }
 }

@@ -93,6 +93,8 @@ export class Storages {
     readonly at: number;
     bytes(): number;
   }[] = [];
+  /** The backups that a scheduled job has pruned, and the unfinished ones that a server has dropped. */
+  readonly expired = new Set<string>();
   /** The guests that a full thin pool has damaged. */
   readonly harmed: { readonly node: string; readonly storage: string; readonly vmid: number }[] = [];
   #archives: Archive[] = [];

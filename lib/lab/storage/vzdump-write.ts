@@ -168,6 +168,7 @@ export async function upload(
   } catch (error) {
     // The server drops the snapshot at once only if the client reports a failure.
     world.storages.removeArchive(snapshot);
+    world.storages.expired.add(snapshot.volid);
     throw error;
   }
   snapshot.unfinished = false;
@@ -184,7 +185,7 @@ export function finish(
   if (request.notesTemplate !== undefined) worker.log('INFO: adding notes to backup');
   if (request.protected) worker.log('INFO: marking backup as protected');
   if (!isPbs(storage)) storages.addArchive(archive);
-  if (!request.isQuiet)
+  if (!request.isScheduled || spec.scheduler !== 'quiet')
     core.event(
       `${node}: ${KINDS[guests.kindOf(vmid)].word} ${vmid} (${hostname}) backed up to ${archive.volid}`,
     );
@@ -195,6 +196,7 @@ export function finish(
     (old) => !isLocked(old),
   );
   for (const pruned of gone) storages.removeArchive(pruned);
+  if (request.isScheduled) for (const { volid } of gone) storages.expired.add(volid);
   worker.log(
     `INFO: pruned ${gone.length} backup(s)${gone.length > 0 ? ' not covered by keep-retention policy' : ''}`,
   );

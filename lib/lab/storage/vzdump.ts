@@ -24,8 +24,8 @@ export interface VzdumpRequest {
   readonly retention: Retention | undefined;
   /** A container's files are compared with the previous snapshot by their metadata, instead of being read. */
   readonly byMetadata: boolean;
-  /** A finished backup causes no event. */
-  readonly isQuiet: boolean;
+  /** The scheduler has started it. */
+  readonly isScheduled: boolean;
   /** How many minutes to wait for another vzdump on the node. */
   readonly lockwait: number;
   /** KiB/s; 0: unlimited. */

@@ -101,6 +101,8 @@ export interface BackupJob {
   readonly storage: string | null;
   /** A systemd-style calendar event, `mon..fri 22:30`. */
   readonly schedule: string | null;
+  /** When the job is due next, epoch ms by the clocks of the cluster; absent: not reported. */
+  readonly nextRunAt?: number;
   /** `snapshot`, `suspend` or `stop`; null or undefined: the node's /etc/vzdump.conf sets it. */
   readonly mode?: string | null | undefined;
   /** The job lists its guests by vmid, so it does not cover a copy under another vmid. */

@@ -41,6 +41,10 @@ export const PreOutageBackup = z.object({
   /** Why the backup could not be protected, and whether its storage would delete it after the next backup. */
   refused: z.string().optional(),
   pruned: z.boolean().optional(),
+  /** The protection is not set yet, for example because the snapshot is locked. Each run retries. */
+  pending: z.literal(true).optional(),
+  /** When the first check failed, as long as the guest has not been declared down. If it never is, the entry is released. */
+  suspectedAt: z.number().optional(),
   /** Since when the service has responded again; absent: it does not. */
   mendedAt: z.number().optional(),
   /** The backup is no longer needed, so the next run removes its protection. */

@@ -38,7 +38,9 @@ async function readBackupLock(
     if (isBackingUp) return { node, vmid, cut: false };
     if (running.some((task) => task.id === String(vmid) && !CONSOLE_TASK.test(task.type))) return null;
     const after = await api.guestDetail(node, vmid, { signal });
-    return { node, vmid, cut: after.lock === lock };
+    // A frequent job may have locked the guest again since the tasks were read.
+    const isStale = after.lock === lock && (await api.runningTasks(node, 'vzdump', { signal })).length === 0;
+    return { node, vmid, cut: isStale };
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     return null;

@@ -1,6 +1,7 @@
 /** Lists the backups of guests that may need a failover, including those of the copies that they were restored from. */
 import { chooseBackup } from '../../decide/backups/choose.ts';
 import { backupListProblem } from '../../decide/backups/fresh-backup.ts';
+import { healthyUntil } from '../../decide/backups/pre-outage.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import { clustersOf } from '../../decide/copies/clusters-and-vmids.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
@@ -12,7 +13,7 @@ import { vmidOfVolid } from '../../model/cluster/volid.ts';
 import { readBackupStorage } from './backups.ts';
 import type { ObserveInput } from '../input.ts';
 import { addStorageHosts } from './storage-hosts.ts';
-import { nextToInspect, RECENT_BACKUPS } from '../../decide/backups/to-inspect.ts';
+import { nextToInspect } from '../../decide/backups/to-inspect.ts';
 import { backupStoragesIn, hasSeveralStorages } from '../../model/inventory/backup-storages.ts';
 import { isFrequentStorage } from '../../model/cluster/frequent-storage.ts';
 import { groupBy } from '../../util/lists.ts';
@@ -128,7 +129,7 @@ async function listBackups(
 }
 
 function toInspectFor(
-  { state, runtime, requestedBackup, backups }: ObserveInput,
+  { state, runtime, requestedBackup }: ObserveInput,
   { guest, current, macs }: BackupSubject,
   listed: readonly BackupView[],
 ): BackupView[] {
@@ -139,9 +140,8 @@ function toInspectFor(
     current,
     macs,
     now: runtime.clock.now(),
-    outageSince: record?.downSince ?? record?.firstFailureAt ?? undefined,
+    outageSince: (record === undefined ? null : healthyUntil(record)) ?? undefined,
     requested: requestedBackup,
     unreadable: state.unreadableBackups,
-    atLeast: backups === 'recent' ? RECENT_BACKUPS : 1,
   });
 }

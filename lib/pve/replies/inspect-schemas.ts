@@ -42,6 +42,7 @@ export const BackupJobsReply = listOf(
     enabled: omitted(flag, true),
     storage: omitted(text),
     schedule: omitted(text),
+    'next-run': omitted(integer),
     mode: omitted(text),
     vmid: omitted(text),
     exclude: omitted(text),

@@ -219,6 +219,7 @@ export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendT
           enabled: job.enabled,
           storage: job.storage ?? null,
           schedule: job.schedule ?? null,
+          ...(job['next-run'] === undefined ? {} : { nextRunAt: job['next-run'] * 1000 }),
           mode: job.mode ?? null,
           byVmid: job.vmid !== undefined,
           vmids: vmidsIn(job.vmid),

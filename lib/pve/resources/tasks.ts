@@ -11,6 +11,8 @@ import { parseUpid } from '../replies/upid.ts';
 const LOG_PAGE = 500;
 const LOG_PAGES_MAX = 20;
 const TASKS_MAX = 200;
+/** More than a node keeps. */
+const ALL_TASKS = 5_000;
 
 export type TaskMethods = Pick<PveApi, 'taskStatus' | 'taskLog' | 'tasks' | 'stopTask'>;
 
@@ -50,19 +52,23 @@ export function taskMethods(
       return lines.length === 1 && lines[0] === 'no content' ? [] : lines;
     },
     async tasks(node, filter, options) {
-      const call = getCall(
-        `reading the tasks ${filter.vmid === undefined ? '' : `of guest ${filter.vmid} `}on ${node}`,
-        node,
-        path('nodes', node, 'tasks'),
-        {
-          vmid: filter.vmid,
-          since: Math.floor(filter.since / 1000),
-          typefilter: filter.type,
-          source: 'all',
-          limit: TASKS_MAX,
-        },
-      );
-      return taskEntries(await read(call, TasksReply, options), self);
+      const call = (limit: number): ReturnType<typeof getCall> =>
+        getCall(
+          `reading the tasks ${filter.vmid === undefined ? '' : `of guest ${filter.vmid} `}on ${node}`,
+          node,
+          path('nodes', node, 'tasks'),
+          {
+            vmid: filter.vmid,
+            since: Math.floor(filter.since / 1000),
+            typefilter: filter.type,
+            source: 'all',
+            limit,
+          },
+        );
+      const newest = await read(call(TASKS_MAX), TasksReply, options);
+      // A five-minute job fills that page in 17 hours, and would hide the guest's last start or stop.
+      const isCutOff = newest.length >= TASKS_MAX && filter.type === undefined;
+      return taskEntries(isCutOff ? await read(call(ALL_TASKS), TasksReply, options) : newest, self);
     },
   };
 }

@@ -63,10 +63,13 @@ export function backupRow(backup: BackupView, rules: BackupOwnerRules, choice: B
   };
 }
 
-/** Each guest's newest backups, and the older ones that are protected or would be used. `rows`: newest first. */
-export function recentRows(rows: readonly BackupRow[]): BackupRow[] {
+/** Each guest's newest backups, and the older ones that matter. `rows`: newest first. */
+export function recentRows<Row extends { readonly container: string }>(
+  rows: readonly Row[],
+  matters: (row: Row) => boolean,
+): Row[] {
   return [...groupBy(rows, ({ container }) => container).values()].flatMap((own) =>
-    own.filter((row, index) => index < RECENT_BACKUPS || row.use || row.protected),
+    own.filter((row, index) => index < RECENT_BACKUPS || matters(row)),
   );
 }
 

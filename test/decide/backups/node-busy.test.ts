@@ -1,6 +1,7 @@
 /** A node makes one backup at a time (lib/decide/backups/node-busy.ts). */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { dueJob } from '../../../lib/decide/backups/node-busy.ts';
 import { MINUTE, NOW } from '../parts.ts';
 import { dueWorld, world, type World } from '../world.ts';
 
@@ -37,4 +38,31 @@ test('also waits for a backup of the guest itself', () => {
   assert.equal(w.decides('dns', { mode: 'planned' }).kind, 'failover');
   w.view.backupLocks = [{ node: 'pve1', vmid: 101, cut: true }];
   assert.equal(w.decides('dns', { mode: 'planned' }).kind, 'blocked');
+});
+
+/** How many seconds a move waits at `second` after noon by the node's clock, which is an hour ahead of this host's. */
+function waits(
+  second: number,
+  nextRunMinute: number,
+  job: { enabled?: boolean; node?: string } = {},
+): number | null {
+  const noon = Date.UTC(2026, 10, 22, 12);
+  const nodeNow = noon + second * 1000;
+  const now = nodeNow - 3_600_000;
+  const jobs = [{ id: 'frequent', enabled: true, nextRunAt: noon + nextRunMinute * 60_000, ...job }];
+  const due = dueJob(jobs, { node: 'pve1', nodeNow, now });
+  return due === null ? null : (due.startedBy - now) / 1000;
+}
+
+test('a move lets a job go first that is due within a minute, unless it is disabled or for another node', () => {
+  assert.equal(waits(270, 5), 50);
+  assert.equal(waits(210, 5), null);
+  assert.equal(waits(270, 5, { enabled: false }), null);
+  assert.equal(waits(270, 5, { node: 'pve2' }), null);
+});
+
+test('a frequent job may still start in the first seconds of a minute, although its next run is later', () => {
+  assert.equal(waits(5, 5), 15);
+  assert.equal(waits(25, 5), null);
+  assert.equal(waits(5, 540), null);
 });

@@ -218,7 +218,9 @@ export class Rules {
       if (!there.has(one) && !this.#aside(one) && !this.#cleaned.has(one) && !this.#movedByProxmox(one))
         this.#break(`2: ${one} is gone`);
     const backups = new Set(this.#labs.backups().map((b) => b.volid));
-    for (const volid of this.#backups) if (!backups.has(volid)) this.#break(`2: backup ${volid} is gone`);
+    for (const volid of this.#backups)
+      if (!backups.has(volid) && !this.#labs.all.some((lab) => lab.storages.expired.has(volid)))
+        this.#break(`2: backup ${volid} is gone`);
     if (log.includes(SECRET)) this.#break('10: the secret is in the output');
     assert.deepEqual(this.broken, [], 'an invariant is violated');
   }
@@ -303,6 +305,12 @@ export class Rules {
     const life = new RegExp(`^${one?.node}: CT ${vmid} (loses its tar|\\S+ restored from|\\S+ started)`);
     const events = this.#labs.all.flatMap((lab) => lab.events.filter(({ text }) => life.test(text)));
     if (events.at(-2)?.text.endsWith('loses its tar') === true) return true;
+    // It has not run since its restore, and that backup still exists.
+    const restored = new RegExp(`^${one?.node}: (?:CT|VM) ${vmid} \\S+ restored from (\\S+)$`);
+    const last = this.#labs.all.flatMap((lab) => lab.events).findLast(({ text }) => restored.test(text));
+    const source = restored.exec(last?.text ?? '')?.[1];
+    if (last !== undefined && until < last.at && this.#labs.backups().some((b) => b.volid === source))
+      return true;
     return (
       guests.some((c) => c !== one && c.hostname === one?.hostname) &&
       // The time of a backup is in whole seconds.

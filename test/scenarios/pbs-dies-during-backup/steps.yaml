@@ -8,3 +8,8 @@
 - 'expect said /rejected  pbs:backup.ct.101.2026-11-22T12:00:00Z: incomplete/'
 - expect running web on pve2
 - run backup list web
+- expect not said /maintenance/
+- expect 0 backups kept
+- wait 10m
+- cron
+- expect 1 backups kept

@@ -148,3 +148,5 @@
 'warning of delete test copy': failback-archive-node-dies
 'notes: this is the current copy of web.': moved-guests-quiet-run
 'notes: this is the current copy of db.': moved-guests-quiet-run
+'failover: keep intact backup': pbs-chunk-missing
+'warning of keep intact backup': pbs-chunk-missing

@@ -25,6 +25,7 @@ import { runTask } from '../../operation/task.ts';
 import { originOf, planBridges } from '../../../decide/target/bridges.ts';
 import { assertBridges, replacedNets } from './bridges.ts';
 import { excludedFromBackup } from '../../../decide/target/omissions.ts';
+import { prepareNewerRestore } from '../../backup/search-back.ts';
 import { isIncomplete } from './incomplete-restore.ts';
 
 /** The copy of an attempt. After an attempt whose copy was started, the next one takes the next epoch and vmid. */
@@ -90,6 +91,7 @@ export async function restoreOnce(
     throw new FailedError(`${guestLabel(copy)} is not on ${copy.node} after its restore`);
   if (made.onboot)
     throw new FailedError(`${guestLabel(copy)} on ${copy.node} has onboot=1 after its restore`);
+  if (await prepareNewerRestore(context, record, action)) return restoreOnce(context, record, copy, action);
   await assertBridges(context, api, copy, nets);
   await detachFromSource(context, api, made);
   markRestored(op);

@@ -3,6 +3,9 @@
  * that none of the guest's addresses responds, and that no original can start automatically later.
  */
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import { mayBeBackupLock } from '../../../model/cluster/backup-lock.ts';
+import { detailOfCopy } from '../../../model/cluster/guest-lookup.ts';
+import { backupLockWaiter } from '../../operation/guest-lock.ts';
 import { MAX_READ_AGE_MS } from '../../../decide/proof/evidence.ts';
 import {
   respondingProbes,
@@ -55,8 +58,9 @@ export class HiddenClusterError extends MissingEvidenceError {}
  * concern the copy and its node, and BlockedError in any other case.
  */
 export async function startGate(context: ActContext, input: StartGateInput): Promise<number> {
+  const waitForBackup = backupLockWaiter(context, input.copy);
   for (;;) {
-    const { waitMs, until } = await evaluateOnce(context, input);
+    const { waitMs, until } = await evaluateOnce(context, input, waitForBackup);
     if (waitMs === 0) return until;
     await context.runtime.clock.sleep(Math.min(waitMs, POLL_INTERVAL_MS), context.signal);
   }
@@ -66,12 +70,16 @@ export async function startGate(context: ActContext, input: StartGateInput): Pro
 async function evaluateOnce(
   context: ActContext,
   input: StartGateInput,
+  waitForBackup: () => Promise<boolean>,
 ): Promise<{ readonly waitMs: number; readonly until: number }> {
   const observation = await observeGuestFresh(context, input.guest, {
     neighbours: true,
     backups: false,
     suspects: input.from === null ? [] : [input.from],
   });
+  // A job for all guests also backs up a copy that has not been started yet.
+  if (mayBeBackupLock(detailOfCopy(observation, input.copy)?.lock) && (await waitForBackup()))
+    return { waitMs: 1, until: 0 };
   await addOnbootOff(context, input.guest, observation, input.from);
   const start: StartInput = {
     ...input,

@@ -7,6 +7,7 @@ import { parseConfig, parseProperties } from '../../guests/config.ts';
 import { nameOf } from '../../guests/kind.ts';
 import { isCdrom, isDrive } from '../../guests/vm/vm-disks.ts';
 import type { BackupJobSpec } from '../../spec.ts';
+import { isScheduled, localTime } from '../../storage/calendar.ts';
 import { parseRetention } from '../../storage/retention.ts';
 import type { World } from '../../world.ts';
 import { ApiError, parameterError } from '../http.ts';
@@ -42,6 +43,7 @@ function list({ world }: Call): unknown {
     type: 'vzdump',
     enabled: job.enabled === false ? 0 : 1,
     schedule: job.schedule,
+    ...nextRunField(world, job),
     storage: job.storage,
     mode: 'snapshot',
     ...(job.vmids === undefined ? { all: 1 } : { vmid: job.vmids.join(',') }),
@@ -51,6 +53,15 @@ function list({ world }: Call): unknown {
     ...job.options,
     ...(job.options?.['exclude-path'] === undefined ? {} : { 'exclude-path': [job.options['exclude-path']] }),
   }));
+}
+
+/** Proxmox VE reports the next run of every job (its source). The lab does so only if it will run the job within a day. */
+function nextRunField({ core, spec }: World, { schedule }: BackupJobSpec): { 'next-run'?: number } {
+  if ((spec.scheduler ?? false) === false) return {};
+  const first = Math.floor(core.seconds() / 60) + 1;
+  for (let minute = first; minute < first + 24 * 60; minute += 1)
+    if (isScheduled(schedule, localTime(minute * 60_000, spec.zone))) return { 'next-run': minute * 60 };
+  return {};
 }
 
 /** The counts are strings, since Perl parsed them from the config; only the flag `keep-all` is a number. */

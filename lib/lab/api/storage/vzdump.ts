@@ -49,7 +49,7 @@ function backup({ world, caller, node, params }: Call): unknown {
     remove: params.has('remove') ? params.flag('remove') : true,
     retention: params.has('prune-backups') ? parseRetention(params.must('prune-backups')) : undefined,
     byMetadata: params.text('pbs-change-detection-mode') === 'metadata',
-    isQuiet: false,
+    isScheduled: false,
     lockwait: params.integer('lockwait') ?? 180,
     bwlimit: params.integer('bwlimit') ?? 0,
     commandLine: [...vmids, `--node ${node}`, ...options].join(' '),

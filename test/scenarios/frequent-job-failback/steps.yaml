@@ -1,0 +1,18 @@
+- cron
+- kill pve1
+- 'after /POST /nodes/pve2/qemu /: in 30200ms: api POST /nodes/pve2/vzdump vmid=1000101 storage=pbs'
+- cron 3
+- expect said /a running backup has locked VM 1000101/
+- expect running web on pve2
+- revive pve1
+- cron 3
+- wait 5s
+- 'after /POST .*vzdump vmid=1000101/: in 20s: api POST /nodes/pve1/vzdump vmid=101 storage=pbs'
+- run failback web --original-vmid
+- expect exit 0
+- expect said /a running backup has locked VM 101/
+- expect not said /maintenance|unlock |warning/
+- expect running web on pve1
+- expect vmid 101 on pve1
+- cron 2
+- expect no error of web

@@ -1,0 +1,21 @@
+- cron
+- run backup list web
+- run backup prune web --dry-run
+- run status
+- run audit
+- run drill web
+- run doctor
+- expect no reads of /extractconfig.*(11-21T|T0)/
+- a chunk of BACKUP(101,13) is missing, also in later backups
+- a chunk of BACKUP(102,5) is missing, also in later backups
+- kill pve1
+- cron 3
+- expect answers web
+- expect answers db
+- expect said /restore. pbs:backup.ct.101.2026-11-22T10:53:00Z restored/
+- expect said /restore. pbs:backup.vm.102.2026-11-22T11:33:00Z restored/
+- expect said /verify the newest snapshot of ct.101/
+- expect no reads of /extractconfig.*(11-21T|T0)/
+- cron
+- expect 2 backups kept
+- expect 0 protected backups

@@ -1,0 +1,14 @@
+- cron 2
+- wait 30s
+- break web
+- cron
+- expect 1 backups kept
+- fix web
+- cron 2
+- expect 0 backups kept
+- expect 0 protected backups
+- wait 30s
+- break web
+- cron 3
+- expect said /12:03:03Z predates the outage/
+- expect 1 backups kept

@@ -1,0 +1,15 @@
+- cron
+- wait 70s
+- run failover web --planned --to pve2
+- expect exit 0
+- expect said /backup job frequent may be about to start/
+- expect running web on pve2
+- wait 30s
+- 'after /POST .*status.shutdown/: api POST /nodes/pve2/vzdump vmid=110 storage=pbs mode=snapshot'
+- 'after /POST .*vzdump vmid=1000101/: in 5s: api POST /nodes/pve2/vzdump vmid=1000101 storage=pbs'
+- run failback web
+- expect exit 0
+- expect said /a running backup has locked CT 1000101/
+- expect not said /maintenance|unlock |warning/
+- expect vmid 101 on pve1
+- expect running web on pve1
