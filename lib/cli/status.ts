@@ -25,10 +25,11 @@ import type { Status } from '../tell/views/status-text.ts';
 import { requiredActions } from '../tell/views/action-required.ts';
 import type { Invocation } from './command.ts';
 import { stateDir, type CommonArgs } from './directories.ts';
-import { selectGuests, openEffectiveInventory } from './session.ts';
+import { selectGuests, onThisHost, openEffectiveInventory } from './session.ts';
 import { INTERNAL } from '../model/internal.ts';
 import { graceLines } from '../tell/views/grace-periods.ts';
 import { recordedArchives } from '../model/copies/kept-archive.ts';
+import { instanceStatus } from '../tell/views/instances.ts';
 
 /** How many ended operations are listed, newest last. */
 const RECENT_OPERATIONS = 5;
@@ -48,7 +49,7 @@ export async function readStatus(
 ): Promise<{ readonly status: Status; readonly broken: InventoryError | null }> {
   const { inventory, saveCache, broken } = await openEffectiveInventory(args, invocation);
   saveCache();
-  return { status: buildStatus(inventory, args, invocation), broken };
+  return { status: buildStatus(await onThisHost(inventory, invocation), args, invocation), broken };
 }
 
 function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocation): Status {
@@ -73,6 +74,7 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
   const nodes = nodeRows({ inventory, state, observation, only, now });
   const busy = new Set(cut.map(({ container }) => container));
   const ended = operations.list().operations.filter((o) => o.status !== 'running' && isSelected(o.container));
+  const assessments = observation === null ? [] : assess(inventory, observation, state);
   return {
     at: now,
     lastRunAt: state.lastRunAt,
@@ -87,25 +89,24 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
       const text = state.containers[container]?.coverage?.problem ?? null;
       return text !== null && isSelected(container) ? [{ container, text }] : [];
     }),
-    homeIsBack: (observation === null
-      ? []
-      : displacedGuests(assess(inventory, observation, state), observation)
-    ).flatMap(({ container, home }) => {
-      const isHomeOnline = nodes.some(
-        (row) =>
-          row.cluster === home?.cluster &&
-          row.node === home.node &&
-          row.state === 'online' &&
-          row.maintenance === null,
-      );
-      const { verdict, current } = state.containers[container] ?? {};
-      // The observation may be older than a failback.
-      const isAway = current?.cluster !== home?.cluster || current?.node !== home?.node;
-      const canReturn = isAway && isHomeOnline && verdict?.kind === 'healthy';
-      return home !== null && canReturn && !busy.has(container) && isSelected(container)
-        ? [{ container, home: `${home.cluster}/${home.node}` }]
-        : [];
-    }),
+    homeIsBack: (observation === null ? [] : displacedGuests(assessments, observation)).flatMap(
+      ({ container, home }) => {
+        const isHomeOnline = nodes.some(
+          (row) =>
+            row.cluster === home?.cluster &&
+            row.node === home.node &&
+            row.state === 'online' &&
+            row.maintenance === null,
+        );
+        const { verdict, current } = state.containers[container] ?? {};
+        // The observation may be older than a failback.
+        const isAway = current?.cluster !== home?.cluster || current?.node !== home?.node;
+        const canReturn = isAway && isHomeOnline && verdict?.kind === 'healthy';
+        return home !== null && canReturn && !busy.has(container) && isSelected(container)
+          ? [{ container, home: `${home.cluster}/${home.node}` }]
+          : [];
+      },
+    ),
     keptArchives: Object.keys(inventory.guests)
       .filter(isSelected)
       .flatMap((container) => recordedArchives(state, container).map((volid) => ({ container, volid }))),
@@ -132,6 +133,7 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
     fenceConfirmed: state.fenceConfirmed,
     problems,
     [INTERNAL]: {
+      instances: instanceStatus(inventory, assessments, observation),
       graceLines: graceLines({ inventory, state, nodes, busy, now }),
       unprotected: only === undefined ? unprotectedLines(inventory, state, observation) : [],
     },

@@ -63,6 +63,10 @@ describe('doctor reports notes, and faults that need a separate setup', () => {
   test('every finding has a test', () => {
     const tested = new Set<string>([
       ...BOOT_RISKS,
+      // These need two instances: see the scenario mutual-commands.
+      'instance-none',
+      'instance-silent',
+      'inventory-differs',
       ...[...FAULTS, ...WORLDS].flatMap(([id, , ...also]) => [id, ...also]),
     ]);
     assert.deepEqual(

@@ -100,7 +100,7 @@ export function returnedCopyFinding(
     label: guestLabel(old),
     node: old.node,
     // An old copy is marked as retired as soon as its node responds.
-    wasAway: !isRetired(detail),
+    wasAway: !isRetired(detail) && (old.cluster !== current.cluster || old.node !== current.node),
     wasRunning: detail.status === 'running',
     isAtHome: home?.cluster === old.cluster && home.node === old.node,
   };

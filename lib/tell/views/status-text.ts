@@ -13,6 +13,7 @@ import { statusTable, type StatusRow } from './status-table.ts';
 import { requiredActionLines, type RequiredAction } from './action-required.ts';
 import { wrapLines } from '../formats/wrap.ts';
 import { INTERNAL } from '../../model/internal.ts';
+import type { InstanceStatus } from './instances.ts';
 
 /** The rows without their error reasons, which are shown above the tables. `brief`: also without operation ids. */
 export function withoutReasons(rows: readonly StatusRow[], brief = false): StatusRow[] {
@@ -54,7 +55,11 @@ export interface Status {
   readonly limits: Inventory['limits'] & { readonly withinHour: number };
   readonly fenceConfirmed: State['fenceConfirmed'];
   readonly problems: readonly string[];
-  readonly [INTERNAL]?: { readonly graceLines: readonly string[]; readonly unprotected?: readonly string[] };
+  readonly [INTERNAL]?: {
+    readonly graceLines: readonly string[];
+    readonly unprotected?: readonly string[];
+    readonly instances?: InstanceStatus;
+  };
 }
 
 /** The lines above the tables: what requires action now, then what may require it soon. */
@@ -65,15 +70,20 @@ export function statusHeadlines(status: Status): string[] {
 /** The notes below the tables. `brief`: without operation ids. */
 export function statusNotes(status: Status, brief = false): string[] {
   const { paused, leftInventory, notCovered, homeIsBack, drilled, standbys, limits, operations, at } = status;
+  const where = (guest: string): string => {
+    const node = status[INTERNAL]?.instances?.runOn.get(guest);
+    return node === undefined ? '' : ` on ${node}`;
+  };
   return [
     ...pauseLines({ paused }, at),
     ...leftInventory.map(({ text }) => text),
     ...(status[INTERNAL]?.unprotected ?? []),
     ...notCovered.map(({ text }) => text),
-    ...homeNotes(homeIsBack),
+    ...(status[INTERNAL]?.instances?.lines ?? []),
+    ...homeNotes(homeIsBack, where),
     ...status.keptArchives.map(
       ({ container, volid }) =>
-        `${container}: the original's data is kept in ${volid}; to release it, run \`proxwarden cleanup ${container} --now\``,
+        `${container}: the original's data is kept in ${volid}; to release it, run \`proxwarden cleanup ${container} --now\`${where(container)}`,
     ),
     ...drilled.map(({ container, text }) => `${container}: ${text}`),
     ...standbyNotes(standbys, at),
@@ -98,10 +108,10 @@ function operationNotes(operations: Status['operations'], now: number, brief: bo
 }
 
 /** A line for each node. */
-function homeNotes(back: Status['homeIsBack']): string[] {
+function homeNotes(back: Status['homeIsBack'], where: (guest: string) => string): string[] {
   return [...new Set(back.map(({ home }) => home))].map((home) => {
     const names = back.flatMap((entry) => (entry.home === home ? [entry.container] : []));
-    return `${listed(names)} can return to the home node ${parseNodeKey(home).node}; run \`proxwarden failback ${names.join(' ')}\``;
+    return `${listed(names)} can return to the home node ${parseNodeKey(home).node}; run \`proxwarden failback ${names.join(' ')}\`${where(names[0] ?? '')}`;
   });
 }
 

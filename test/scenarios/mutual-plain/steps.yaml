@@ -4,7 +4,7 @@
 - cron on pve1 pve2
 - join
 - links well
-- expect no calls
+- expect 0 calls of /^POST/
 - kill pve1
 - cron on pve1 pve2, 3 times
 - join

@@ -150,3 +150,5 @@
 'notes: this is the current copy of db.': moved-guests-quiet-run
 'failover: keep intact backup': pbs-chunk-missing
 'warning of keep intact backup': pbs-chunk-missing
+'failover: claim': mutual-claim-node-fails
+'cleanup: release pbs*:backup/ct/*/*-*-*T*:*:*Z': mutual-plug

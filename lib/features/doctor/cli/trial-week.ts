@@ -7,6 +7,7 @@ import { readDrillResults } from '../../../state/drill-results.ts';
 import { trialText } from '../tell/trial-week.ts';
 import { recordedEvents } from '../../../cli/event-log.ts';
 import type { Session } from '../../../cli/session.ts';
+import { ownNode } from '../../../model/inventory/mutual.ts';
 
 const WEEK_MS = 7 * 86_400_000;
 /** The key in the state. Its value is the time when monitoring started, and `REPORTED` once the report is sent. */
@@ -40,7 +41,10 @@ export async function reportTrialWeek(
   { inventory, runtime, state, reporter }: TrialContext,
   before: State,
 ): Promise<State> {
-  const guests = manualFailoverGuests(inventory);
+  // In a mutual pair, each instance has recorded the outages of its own guests.
+  const guests = manualFailoverGuests(inventory).filter(
+    ({ cluster }) => cluster === (ownNode(inventory)?.cluster ?? cluster),
+  );
   const since = before.told[TRIAL_KEY];
   if (since === REPORTED || guests.length === 0) return before;
   const now = runtime.clock.now();

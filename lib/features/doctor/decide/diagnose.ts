@@ -37,6 +37,7 @@ import { checkVotes } from './cluster/votes.ts';
 import { checkMutualBoot } from './cluster/mutual-boot.ts';
 import { checkPairs } from './cluster/pair.ts';
 import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
+import { checkInstances, unverifiedInstances, withResponsibleNode } from './cluster/instances.ts';
 
 /** A subject that was checked. `summary` describes its state, without the findings. */
 export interface SubjectLine extends Subject {
@@ -72,6 +73,7 @@ export function diagnose(inventory: Inventory, facts: DoctorFacts, only?: Readon
     ...checkClusters(context),
     ...checkFences(context),
     ...checkPairs(context),
+    ...checkInstances(context),
     ...checkBootHold(context),
     ...checkMutualBoot(context),
     ...checkStoragesAndTargets(context),
@@ -87,7 +89,7 @@ export function diagnose(inventory: Inventory, facts: DoctorFacts, only?: Readon
     ...checkDrills(context),
     ...checkStandbys(context),
   ]
-    .map((finding) => ({ ...finding, ...guestTypeOf(context, finding) }))
+    .map((finding) => ({ ...withResponsibleNode(context, finding), ...guestTypeOf(context, finding) }))
     .toSorted((a, b) => RANK[b.level] - RANK[a.level]);
   return {
     lines: subjectLines(context, findings).map((subject) => {
@@ -105,6 +107,7 @@ export function diagnose(inventory: Inventory, facts: DoctorFacts, only?: Readon
       ...unverifiedSettings(context),
       ...unverifiedDependencies(context),
       ...unverifiedSizes(context),
+      ...unverifiedInstances(context),
     ],
     blind: context.clusters.every((c) => c.view === null),
   };

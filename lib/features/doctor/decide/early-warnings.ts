@@ -7,11 +7,12 @@ import type { State } from '../../../model/state/state.ts';
 import type { Consequence } from './predictions/consequences.ts';
 import type { Diagnosis } from './diagnose.ts';
 import { listed } from '../../../util/text.ts';
-import type { FindingId } from './facts.ts';
+import type { DoctorFinding, FindingId } from './facts.ts';
 import { addTo, groupBy } from '../../../util/lists.ts';
 import { ruleOf, type GateName } from '../../../model/gate-rules.ts';
 import type { Verdict } from '../../../model/decision.ts';
 import { blockingGate } from '../../../decide/gate.ts';
+import { ownNode } from '../../../model/inventory/mutual.ts';
 
 export type EarlyWarning = NonNullable<State['ahead']>['found'][number];
 
@@ -31,14 +32,18 @@ const EXPIRY_FINDINGS: readonly FindingId[] = [
   'backup-gap',
   'backup-job-costly',
   'backup-history-short',
+  'instance-silent',
+  'inventory-differs',
 ];
 
 /** Creates one entry per problem, however many guests it affects. */
 export function earlyWarnings(
-  { guests }: Pick<Inventory, 'guests'>,
+  inventory: Pick<Inventory, 'guests' | 'mutual'>,
   { containers: known }: Pick<State, 'containers'>,
   { consequences, findings }: Pick<Diagnosis, 'consequences' | 'findings'>,
 ): EarlyWarning[] {
+  const { guests, mutual } = inventory;
+  const own = ownNode(inventory)?.cluster;
   const groups = new Map<Cause, Consequence[]>();
   for (const consequence of consequences) {
     const { event, outcome, container, decision } = consequence;
@@ -46,6 +51,8 @@ export function earlyWarnings(
     if (known[container]?.verdict?.kind !== 'healthy') continue;
     if (event !== 'node-dies' || outcome === 'automatic') continue;
     if (guests[container]?.failover.auto !== true) continue;
+    // In a mutual pair, the instance that would fail the guest over warns, and one confirmation is the design.
+    if (mutual !== undefined && (consequence.cluster === own || needsOnlyConfirmation(consequence))) continue;
     // A failed drill has a separate warning.
     if (consequence.cause?.kind === 'drill') continue;
     const gate = failedGateOf(consequence);
@@ -58,8 +65,29 @@ export function earlyWarnings(
   }
   return [
     ...[...groups].map(([gate, ones]) => ({ key: gate, ...groupText(gate, ones, findings) })),
-    ...expiryWarnings(findings),
+    ...expiryWarnings(
+      findings.filter((found) => mutual === undefined || isForInstance(found, inventory, consequences)),
+    ),
   ];
+}
+
+function needsOnlyConfirmation({ outcome, decision }: Consequence): boolean {
+  return outcome === 'by-hand' && decision.gates.every(({ ok, confirms }) => ok || confirms !== undefined);
+}
+
+/** Both instances of a mutual pair have most findings, and only one of them notifies. */
+function isForInstance(
+  { id, cluster }: DoctorFinding,
+  inventory: Pick<Inventory, 'mutual'>,
+  consequences: readonly Consequence[],
+): boolean {
+  const own = ownNode(inventory)?.cluster;
+  const isFirst = inventory.mutual?.nodes[0].cluster === own;
+  if (id === 'instance-silent' || id === 'drill-failed') return true;
+  // An instance without guests has no notes in which the other one could see its inventory.
+  if (id === 'inventory-differs') return isFirst || consequences.every((each) => each.cluster !== own);
+  // The nodes usually have the same canaries.
+  return id === 'canary-silent' ? isFirst : cluster === own;
 }
 
 /** The certificates of a cluster expire on the same day, so they share one entry. */

@@ -165,7 +165,7 @@ function outcomeText(group: readonly Consequence[], now: number): string {
     case 'automatic':
       return `automatic: ${first}${actionText(actions, now)}`;
     case 'by-hand':
-      return `${first}would wait for you because ${blockReason(consequence)}; after ${consequence.needsConfirmation ? 'your confirmation' : 'your command'}, ${actionText(actions, now)}`;
+      return `${first}would wait for you because ${blockReason(consequence)}; after ${consequence.needsConfirmation ? 'your confirmation' : 'your command'}${consequence.runOn === undefined ? '' : ` on ${consequence.runOn}`}, ${actionText(actions, now)}`;
     case 'blocked':
       return `${first}would be blocked: ${blockReason(consequence)}`;
     case 'nothing':

@@ -154,14 +154,19 @@ function checkPause({ facts: { state, at } }: DoctorContext, about: Subject): Do
 }
 const INSTALL_COMMAND = 'proxwarden install';
 
-function checkHostLocation({ clusters, facts }: DoctorContext, about: Subject): DoctorFinding[] {
+function checkHostLocation({ clusters, facts, inventory }: DoctorContext, about: Subject): DoctorFinding[] {
   const { addresses, macs, stateFs } = facts.runner;
   const found: DoctorFinding[] = [];
   for (const cluster of clusters) {
     const node = cluster.facts.nodes.find((n) => n.ip !== null && addresses.includes(n.ip));
     const hosts = new Set(cluster.containers.filter((c) => c.isProtected).map((c) => c.at?.node));
-    // If all nodes share the state, the other ProxWarden hosts continue.
-    if (node !== undefined && hosts.has(node.name) && stateFs.kind !== 'cluster')
+    // If all nodes share the state, or form a mutual pair, the other ProxWarden hosts continue.
+    if (
+      node !== undefined &&
+      hosts.has(node.name) &&
+      stateFs.kind !== 'cluster' &&
+      inventory.mutual === undefined
+    )
       found.push(
         finding(
           'runner-on-node',

@@ -106,7 +106,8 @@ export function lossesWhile(
     );
   };
   const causeOf = ({ kind, cluster, host }: Dependency): Cause | null => {
-    if (kind === 'host') return hasOtherHost(facts) ? null : down(facts.runner, 'provider');
+    if (kind === 'host')
+      return inventory.mutual !== undefined || hasOtherHost(facts) ? null : down(facts.runner, 'provider');
     if (kind === 'storage' || kind === 'qdevice') return fromNodes(cluster, host);
     const cause = onRoute(host) ?? onLookup(host);
     // A node's own API is part of the node.

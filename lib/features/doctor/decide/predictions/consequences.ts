@@ -24,6 +24,7 @@ import {
   type Simulation,
 } from './simulate.ts';
 import { ruleOf } from '../../../../model/gate-rules.ts';
+import { asActingInstance } from './acting-instance.ts';
 
 export type FailureScenario = 'node-dies' | 'service-dies' | 'node-cut-off' | 'runner-cut-off';
 
@@ -71,6 +72,8 @@ export interface Consequence {
   readonly cause?:
     | { readonly kind: 'dependency' | 'drill'; readonly text: string; readonly fix: string }
     | undefined;
+  /** In a mutual pair: the node whose instance would act, and on which `commands` are to be run. */
+  readonly runOn?: string;
   /** The guests that must recover first, since they provide a dependency. */
   readonly after?: readonly string[];
   /**
@@ -151,7 +154,8 @@ export function predictConsequences(
           simulateNodePartition(unlimited, facts, cluster, node),
         ),
       );
-    for (const node of up)
+    // In a mutual pair, this host is cut off only with its node.
+    for (const node of inventory.mutual === undefined ? up : [])
       found.push(
         ...simulateDecisions(
           unlimited,
@@ -220,14 +224,21 @@ function serviceFailureConsequence(
 
 /** Decides on all guests together, as a real run does, since they compete for the same memory. */
 function simulateDecisions(
-  inventory: Inventory,
+  given: Inventory,
   facts: DoctorFacts,
   event: FailureScenario,
   node: string,
   guests: readonly ProtectedGuest[],
-  supposed: Simulation,
-  neighbours = inventory.guests,
+  simulated: Simulation,
+  neighbours = given.guests,
 ): Consequence[] {
+  const { inventory, supposed, runOn } = asActingInstance(
+    given,
+    facts,
+    event === 'node-dies',
+    guests,
+    simulated,
+  );
   const decisions = decide({
     inventory,
     neighbours,
@@ -258,6 +269,7 @@ function simulateDecisions(
       container: guest.name,
       askedByApi: guest.checks.length > 0 && guest.checks.every((check) => 'container' in check),
       restarts: false,
+      ...(runOn === undefined ? {} : { runOn }),
     };
     // A node failure that costs quorum looks like a problem of the ProxWarden host. In that case the obstacles to a
     // manual failover are more informative.

@@ -34,6 +34,8 @@ export interface AuditedGuest {
   /** Why the guest does not recover automatically; null: it does. */
   readonly why: string | null;
   readonly commands: readonly string[];
+  /** In a mutual pair: the node on which to run them. */
+  readonly runOn?: string;
   /** The smallest change that would help; null: none is needed, or none is known. */
   readonly remedy: string | null;
 }
@@ -89,11 +91,12 @@ export function auditOf({ observation, consequences, findings, only, now }: Audi
           !here.has(g.vmid) &&
           ['copy', 'other'].includes(roleInView(view, g)),
       );
-      const alerts = findings.find(
-        (f) =>
-          (f.id === 'alerts-on-node' || f.id === 'buttons-on-node') &&
-          f.cluster === view.cluster &&
-          f.name === name,
+      const alerts = findings.find((f) =>
+        f.id === 'instance-silent'
+          ? f.cluster !== view.cluster
+          : (f.id === 'alerts-on-node' || f.id === 'buttons-on-node') &&
+            f.cluster === view.cluster &&
+            f.name === name,
       );
       return [
         {
@@ -156,6 +159,7 @@ function audited(consequence: Consequence, now: number): AuditedGuest {
     ...(consequence.standby === undefined ? {} : { standby: consequence.standby }),
     why: outcome === 'automatic' ? null : blockReason(consequence),
     commands,
+    ...(consequence.runOn === undefined ? {} : { runOn: consequence.runOn }),
     remedy: isBack ? null : remedy(consequence),
   };
 }

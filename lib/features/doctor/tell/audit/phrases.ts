@@ -81,7 +81,7 @@ export function auditProblems({ containers, slowed, alertsLost }: NodeAudit): Au
       const commands = commandsOf(group);
       return [
         {
-          text: `${listed(group.map(({ container }) => container))} ${OUTCOME_TEXT[first.outcome]}: ${first.why ?? ''}`,
+          text: `${listed(group.map(({ container }) => container))} ${OUTCOME_TEXT[first.outcome]}: ${first.why ?? ''}${first.runOn === undefined || commands.length === 0 ? '' : `; on ${first.runOn}, run`}`,
           remedy: first.remedy,
           commands: commands.slice(0, MAX_LISTED),
         },

@@ -1,0 +1,91 @@
+/** Checks the other instance of a mutual pair, by the lines that it keeps in the notes of its guests. Pure. */
+import { instanceNoteOf, RENEW_IDLE_MS, whyNoInstance } from '../../../../decide/instances.ts';
+import { shortDigest } from '../../../../model/copies/instance-note.ts';
+import type { Target } from '../../../../model/inventory/inventory.ts';
+import { memberName, ownNode, peerOf } from '../../../../model/inventory/mutual.ts';
+import { hostIn } from '../../../../util/url.ts';
+import { formatAgo } from '../../../../util/units.ts';
+import { finding, type DoctorContext, type GuestContext } from '../context.ts';
+import type { DoctorFinding, Subject } from '../facts.ts';
+import type { NotVerified } from '../not-verified.ts';
+
+/** A guest may be locked by its backup when its line is due. */
+const SILENT_MS = RENEW_IDLE_MS + 2 * 3_600_000;
+
+function protectedGuests({ clusters }: DoctorContext): GuestContext[] {
+  return clusters.flatMap(({ containers }) => containers.filter(({ isProtected }) => isProtected));
+}
+
+function guestsOn(context: DoctorContext, { cluster }: Target): GuestContext[] {
+  return protectedGuests(context).filter(({ at, detail }) => at?.cluster === cluster && detail !== null);
+}
+
+export function checkInstances(context: DoctorContext): DoctorFinding[] {
+  const { inventory, clusters } = context;
+  const stranger = whyNoInstance(inventory);
+  const about: Subject = { cluster: null, kind: 'runner', name: 'this machine' };
+  return [
+    ...(stranger === null ? [] : [finding('instance-none', about, stranger, 'run ProxWarden on both nodes')]),
+    ...(inventory.mutual?.nodes ?? []).flatMap((member) => {
+      const subject: Subject = { cluster: member.cluster, kind: 'node', name: member.node };
+      const view = clusters.find(({ name }) => name === member.cluster)?.view;
+      if (view?.standalone === false) {
+        const text = 'the node is in a cluster, so it cannot be in a pair';
+        return [finding('pair-unready', subject, text, 'remove pair from the inventory')];
+      }
+      return member.cluster === ownNode(inventory)?.cluster ? [] : checkOther(context, member, subject);
+    }),
+  ];
+}
+
+function checkOther(context: DoctorContext, other: Target, about: Subject): DoctorFinding[] {
+  const { inventory, facts } = context;
+  const guests = guestsOn(context, other);
+  if (guests.length === 0) return [];
+  const [newest] = guests
+    .flatMap(({ at }) => (at === null ? [] : (instanceNoteOf(facts.observation, at) ?? [])))
+    .toSorted((a, b) => b.at - a.at);
+  const name = memberName(inventory, other.cluster);
+  if (newest === undefined || facts.at - newest.at > SILENT_MS) {
+    const when = newest === undefined ? 'has not run yet' : `was last seen ${formatAgo(newest.at, facts.at)}`;
+    const text = `ProxWarden on ${name} ${when}; without it, guests there are not restarted or started after a boot, and nothing reports a failure of the other node`;
+    return [finding('instance-silent', about, text, `run \`proxwarden install\` on ${name}`)];
+  }
+  if (newest.inventory === shortDigest(inventory.digest)) return [];
+  const address = hostIn(inventory.clusters[other.cluster]?.endpoints[0] ?? '');
+  return [
+    finding(
+      'inventory-differs',
+      about,
+      `ProxWarden on ${name} uses another inventory, so the two may disagree about a guest`,
+      'if the one on this machine is right, copy it; the warning ends with the next run there:',
+      [
+        `scp -rp ${inventory.dir}/. root@${address.includes(':') ? `[${address}]` : address}:${inventory.dir}`,
+      ],
+    ),
+  ];
+}
+
+/** The failover of a guest is up to the other node, whose state this host cannot read. */
+export function unverifiedInstances(context: DoctorContext): NotVerified[] {
+  const { inventory } = context;
+  return protectedGuests(context).flatMap(({ guest, at }) => {
+    const peer = peerOf(inventory, at?.cluster ?? guest.cluster);
+    if (peer === null || peer.cluster === ownNode(inventory)?.cluster) return [];
+    const name = memberName(inventory, peer.cluster);
+    const unseen = guestsOn(context, peer).length === 0 ? 'whether it runs, its inventory and ' : '';
+    const text = `ProxWarden on ${name} would perform the failover; to check ${unseen}its pause and error states, run \`proxwarden doctor\` on ${name}`;
+    return [{ cluster: guest.cluster, container: guest.name, key: 'instance', text }];
+  });
+}
+
+/** Adds the node to a fix whose commands only the other instance accepts. */
+export function withResponsibleNode(context: DoctorContext, found: DoctorFinding): DoctorFinding {
+  const { inventory } = context;
+  if (inventory.mutual === undefined || found.kind !== 'container' || found.fix === null) return found;
+  const at = protectedGuests(context).find(({ guest }) => guest.name === found.name)?.at;
+  const isElsewhere = at != null && at.cluster !== ownNode(inventory)?.cluster;
+  return isElsewhere && found.commands.some((command) => command.startsWith('proxwarden '))
+    ? { ...found, fix: `on ${memberName(inventory, at.cluster)}, ${found.fix}` }
+    : found;
+}

@@ -1,0 +1,17 @@
+- cron on pve1 pve2
+- join
+- as pve1
+- 'after /POST .nodes.pve2.lxc /: kill pve1'
+- run failover web --planned --yes
+- cron on pve1 pve2, 4 times
+- join
+- expect nothing runs of web
+- as pve2
+- run failover --node pve1 --confirm-off pve1 --yes
+- expect running web on pve2
+- revive pve1
+- cron on pve1 pve2, 3 times
+- join
+- expect running web on pve2
+- as pve1
+- expect no error of web

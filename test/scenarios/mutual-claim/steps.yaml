@@ -1,0 +1,23 @@
+- cron on pve1 pve2
+- join
+- as pve1
+- 'before /PUT .nodes.pve1.lxc.101.config/: api PUT /nodes/pve1/lxc/101/config description=mine'
+- 'after /PUT .nodes.pve2.lxc.10000101.config/: runner dies'
+- run failover web --planned --yes
+- expect exit killed
+- expect notes of guest 101 /mine/
+- as pve2
+- cron 4
+- expect nothing runs of web
+- expect no mail
+- run failover web
+- expect said /ProxWarden on pve1 is moving web/
+- cron 13
+- expect nothing runs of web
+- expect 1 mails of /run `proxwarden check-and-failover` and `proxwarden doctor` on pve1/
+- as pve1
+- cron
+- expect running web on pve2
+- as pve2
+- run backup web
+- expect exit 0

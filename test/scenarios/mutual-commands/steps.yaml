@@ -1,0 +1,41 @@
+- as pve1
+- cron
+- expect finding instance-silent
+- cron on pve1 pve2
+- join
+- as pve1
+- default output
+- run backup db
+- expect said /run `proxwarden backup db.*` on pve2/
+- run drill db
+- expect exit 4
+- run restore db --vmid 555
+- expect exit 4
+- run failover db --planned
+- expect exit 4
+- run cleanup db
+- expect exit 4
+- run backup
+- expect said /skipping db/
+- run pause --for 1h
+- expect said /does not apply to ProxWarden on pve2; run `proxwarden pause --for 1h.*` on pve2/
+- run status
+- run unpause
+- run maintenance db --for 1h
+- expect said /does not apply to ProxWarden on pve2/
+- run maintenance end db
+- run doctor
+- run audit
+- expect audit web by-hand
+- expect audit db by-hand
+- expect no finding inventory-differs
+- inventory other.yaml on pve2
+- cron on pve1 pve2
+- join
+- expect finding inventory-differs
+- as pve2
+- expect finding inventory-differs
+- as a
+- expect finding instance-none
+- run backup web
+- expect said /run `proxwarden backup web.*` on pve1/

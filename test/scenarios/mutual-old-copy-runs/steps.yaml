@@ -1,0 +1,14 @@
+- cron on pve1 pve2
+- join
+- kill pve1
+- cron on pve1 pve2, 3 times
+- join
+- as pve2
+- run failover --node pve1 --confirm-off pve1 --yes
+- two copies may run
+- pve2 loses api of pve1
+- revive pve1
+- cron on pve1 pve2, 3 times
+- join
+- expect running web on pve2
+- expect 1 mails of /split-brain/

@@ -1,0 +1,38 @@
+- cron on pve1 pve2
+- join
+- cut pve1
+- cron on pve1 pve2, 5 times
+- join
+- expect plug pve1 on
+- expect plug pve2 on
+- expect 1 mails of /failover --node pve1.*which powers it off/
+- press /Review/
+- cron on pve1 pve2
+- join
+- press /Power off/
+- cron on pve1 pve2
+- join
+- wait 30s
+- expect plug pve1 off
+- expect running web on pve2
+- mend pve1
+- as pve2
+- run fence off pve2 --yes pve2
+- expect exit 4
+- run fence on pve1 --yes pve1
+- cron on pve1 pve2, 3 times
+- join
+- as pve1
+- run failback --node pve1 --original-vmid --yes
+- expect said /run `proxwarden failback --node pve1 --original-vmid --yes.*` on pve2/
+- as pve2
+- run failback --node pve1 --original-vmid --yes &
+- cron on pve1 pve2, 3 times
+- join
+- expect running web on pve1
+- run cleanup web --now --yes web
+- expect exit 4
+- as pve1
+- run cleanup web --now --yes web
+- expect copies web 1
+- expect 0 protected backups

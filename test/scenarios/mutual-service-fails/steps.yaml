@@ -1,0 +1,15 @@
+- cron on pve1 pve2
+- join
+- break web
+- cron on pve1 pve2, 8 times
+- join
+- expect running web on pve2
+- expect 1 calls of /POST .nodes.pve1.lxc.101.status.start/
+- expect 1 mails of /Downtime/
+- expect 2 mails of /connection refused/
+- break web
+- cron on pve1 pve2, 3 times
+- join
+- expect running web on pve2
+- as pve2
+- expect decision of web is blocked cooldown
