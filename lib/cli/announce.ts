@@ -7,6 +7,7 @@ import type { CommonArgs } from './directories.ts';
 import { recordEvents } from './event-log.ts';
 import { openSession } from './session.ts';
 import { printWarnings } from './terminal/print.ts';
+import { memberName, ownNode } from '../model/inventory/mutual.ts';
 
 interface Change {
   /** Null: a node, or all guests. */
@@ -41,7 +42,11 @@ export async function announce(
       quiet: true,
       steps: true,
     });
-    session.notifier.add(events.flatMap((event) => noticeOf(event, at) ?? []));
+    const own = ownNode(session.inventory);
+    const scope = own === null ? '' : ` (only on ${memberName(session.inventory, own.cluster)})`;
+    session.notifier.add(
+      events.flatMap((event) => noticeOf({ ...event, text: event.text + scope }, at) ?? []),
+    );
     await session.close();
   } catch (error) {
     rethrowUnlessExpected(error, signal);

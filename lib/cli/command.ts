@@ -37,9 +37,11 @@ export interface Invocation {
   readonly asker?: ((signal: AbortSignal) => Prompter) | undefined;
 }
 
-/** The command line, for the advice to run it on another host. */
+/** The command line, for the advice to run it on another host, which has its own directories. */
 export function commandLineOf({ words = [] }: Pick<Invocation, 'words'>): string {
-  return ['proxwarden', ...words.map(shellWord)].join(' ');
+  const isDirectory = (word: string, index: number): boolean =>
+    /^--(inventory|state)(=|$)/.test(word) || /^--(inventory|state)$/.test(words[index - 1] ?? '');
+  return ['proxwarden', ...words.filter((word, index) => !isDirectory(word, index)).map(shellWord)].join(' ');
 }
 
 export interface Command<T> {

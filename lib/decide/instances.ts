@@ -129,6 +129,6 @@ export function overdueGate(
     : fail(
         'instance',
         `${guest.name} has been down for ${formatSince(since, now)}, and ProxWarden on ${node}, which is responsible for it, has not noticed that`,
-        `run \`proxwarden check-and-failover\` and \`proxwarden doctor\` on ${node}`,
+        `run \`proxwarden check-and-failover\` on ${node}, then find out with \`proxwarden doctor\` on ${node} why it did not run`,
       );
 }

@@ -6,21 +6,24 @@ import { hasOwnVmid } from '../copy/remove.ts';
 import type { AttemptCopy } from '../copy/restore/restore-once.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { isArchiveVerified } from '../copy/original-facts.ts';
+import { memberName } from '../../model/inventory/mutual.ts';
 
 export function vmidAdvice(context: OperationContext, action: FailoverAction, copy: AttemptCopy): string[] {
-  const { op, guest } = context;
+  const { op, guest, inventory } = context;
   const { name } = guest;
   // The guest of a rehearsal is deleted afterwards.
   if (guest.failover.identity === 'same-vmid' || isDrillVmid(guest.vmid)) return [];
   const original = guestLabel({ ...copy, vmid: guest.vmid });
+  // In a mutual pair, the other instance is responsible from now on.
+  const there = inventory.mutual === undefined ? '' : ` on ${memberName(inventory, copy.cluster)}`;
   if (op.data.failback !== true)
     return hasOwnVmid(context, action.from)
       ? [`its permissions, pool and job entries stay with ${original} until the failback`]
       : (action.ownVmid?.advice ?? []);
   if (!hasOwnVmid(context, copy))
-    return [`to return it to ${original}, run \`proxwarden failback ${name} --original-vmid\``];
+    return [`to return it to ${original}, run \`proxwarden failback ${name} --original-vmid\`${there}`];
   const { archive } = op.data;
-  const cleanup = `run \`proxwarden cleanup ${name} --now\` to delete the old copies`;
+  const cleanup = `run \`proxwarden cleanup ${name} --now\`${there} to delete the old copies`;
   return [
     ...(action.ownVmid?.advice ?? []),
     archive === undefined

@@ -7,6 +7,7 @@ import { EXIT, type ExitCode } from '../../util/errors.ts';
 import { forgottenText } from '../../tell/views/forget.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import type { CommonArgs } from '../directories.ts';
+import { warnThatStateIsLocal } from '../instances.ts';
 
 interface ForgetArgs extends CommonArgs {
   readonly dryRun: boolean;
@@ -20,6 +21,7 @@ export async function runForget(args: ForgetArgs, invocation: Invocation): Promi
     await session.reporter.end();
     if (args.json) invocation.io.out(toJson(forgotten));
     else printOut(invocation.io, forgottenText(forgotten, args.dryRun));
+    await warnThatStateIsLocal(args, invocation);
     return args.dryRun ? EXIT.unhealthy : EXIT.ok;
   } finally {
     await session.close();

@@ -64,7 +64,8 @@ export function composeMessage(notices: readonly Notice[]): Message {
 
 /** Names the host for the commands in a message, because its reader may have several machines. */
 export function withHost(message: Message, host: string): Message {
-  const hasCommand = message.text.includes('`proxwarden ');
+  // In a mutual pair, some commands name their node.
+  const hasCommand = /`proxwarden [^`]*`(?! on )/.test(message.text);
   return hasCommand ? { ...message, text: `${message.text}\nRun proxwarden on ${host}.` } : message;
 }
 

@@ -6,7 +6,7 @@
 - as pve1
 - default output
 - run backup db
-- expect said /run `proxwarden backup db.*` on pve2/
+- expect said /run `proxwarden backup db` on pve2/
 - run drill db
 - expect exit 4
 - run restore db --vmid 555
@@ -18,7 +18,7 @@
 - run backup
 - expect said /skipping db/
 - run pause --for 1h
-- expect said /does not apply to ProxWarden on pve2; run `proxwarden pause --for 1h.*` on pve2/
+- expect said /does not apply to ProxWarden on pve2; run `proxwarden pause --for 1h` on pve2/
 - run status
 - run unpause
 - run maintenance db --for 1h
@@ -38,4 +38,4 @@
 - as a
 - expect finding instance-none
 - run backup web
-- expect said /run `proxwarden backup web.*` on pve1/
+- expect said /run `proxwarden backup web` on pve1/

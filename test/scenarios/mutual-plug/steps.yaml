@@ -24,7 +24,7 @@
 - join
 - as pve1
 - run failback --node pve1 --original-vmid --yes
-- expect said /run `proxwarden failback --node pve1 --original-vmid --yes.*` on pve2/
+- expect said /run `proxwarden failback --node pve1 --original-vmid --yes` on pve2/
 - as pve2
 - run failback --node pve1 --original-vmid --yes &
 - cron on pve1 pve2, 3 times

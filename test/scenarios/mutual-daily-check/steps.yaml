@@ -1,0 +1,15 @@
+- cron on pve1 pve2
+- join
+- wait 13h
+- as pve1
+- run backup web
+- as pve2
+- run backup db
+- inventory other.yaml on pve2
+- cron on pve1 pve2
+- join
+- wait 12h
+- cron on pve1 pve2, 2 times
+- join
+- expect 1 mails of /./
+- expect mail /ProxWarden on pve2 uses another inventory/

@@ -1,0 +1,13 @@
+- cron on pve1 pve2
+- join
+- as pve1
+- 'after /POST .nodes.pve2.lxc.10000101.status.start/: at 10.0.0.101:80 nothing'
+- 'after /POST .nodes.pve2.lxc.10000101.status.stop/: at 10.0.0.101:80 lab'
+- run failover web --planned --yes &
+- cron on pve1 pve2, 5 times
+- join
+- expect running web on pve1
+- expect 1 calls of /POST .nodes.pve2.lxc.10000101.status.start/
+- expect 0 calls of /POST .nodes.pve2.lxc.10000101.status.shutdown/
+- as pve2
+- expect no error of web
