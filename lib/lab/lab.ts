@@ -188,7 +188,7 @@ export class Lab implements LabControl {
     | 'misread'
     | 'killTar'
     | 'notesOf'
-    | 'addDisk'
+    | 'add' | 'addDisk'
     | 'harmed'
     | 'restores'
     | 'expired'

@@ -102,9 +102,9 @@ export class Cluster {
   }
 
   /** Runs a shell command as root and returns its output. Rejects if it fails. `inLab` has the same effect in the lab. */
-  root(node: string, command: string, inLab: InLab): Promise<string> {
+  root(node: string, command: string, inLab: InLab, input?: string): Promise<string> {
     this.#driver.log(`root@${node}# ${command}`);
-    return this.#driver.root(node, command, inLab);
+    return this.#driver.root(node, command, inLab, input);
   }
 
   /** Reads from the API as root, through `via`, or else the node in the path, or else a node that is up. */

@@ -24,6 +24,7 @@ CONFIG is a YAML file:
   topology: three             # or two, two-qdevice, standalone (two nodes)
   nodes: { pve1: 10.0.0.11, pve2: 10.0.0.12, pve3: 10.0.0.13 }
   passwordFile: root-password # for the API and ssh; mode 0600
+  backupServerPasswordFile: pbs-password # optional: root's, for a namespace
   storage:
     local: local-lvm          # for containers, on every node
     backup: nas               # shared, for backups
@@ -59,6 +60,7 @@ const Config = z
       .record(Word, z.ipv4())
       .transform((nodes) => Object.entries(nodes).map(([name, address]) => ({ name, address }))),
     passwordFile: z.string(),
+    backupServerPasswordFile: z.string().optional(),
     storage: z.strictObject({
       local: Word,
       backup: Word,
@@ -113,5 +115,11 @@ export function loadConfig(file: string): Config {
   const parsed = Config.safeParse(data);
   if (!parsed.success) throw new InputError(`${file} is invalid:\n${z.prettifyError(parsed.error)}`);
   const home = dirname(resolve(file));
-  return { ...parsed.data, home, passwordFile: resolve(home, parsed.data.passwordFile) };
+  const { passwordFile, backupServerPasswordFile: serverFile } = parsed.data;
+  return {
+    ...parsed.data,
+    home,
+    passwordFile: resolve(home, passwordFile),
+    backupServerPasswordFile: serverFile === undefined ? undefined : resolve(home, serverFile),
+  };
 }

@@ -16,6 +16,8 @@ export interface Site {
   readonly topology: Topology;
   readonly nodes: readonly { readonly name: string; readonly address: string }[];
   readonly passwordFile: string;
+  /** root's password on the Proxmox Backup Server. */
+  readonly backupServerPasswordFile?: string | undefined;
   /** `shared` can hold containers for Proxmox's own HA. */
   readonly storage: {
     readonly local: string;
@@ -75,8 +77,8 @@ export interface Driver {
   network(node: string, state: 'connect' | 'disconnect'): Promise<void>;
   /** Reconnects and powers on the nodes that were disconnected, until the observer knows what ran there meanwhile. */
   catchUp(): Promise<void>;
-  /** Runs a shell command as root and returns its output. Rejects if the command fails. */
-  root(node: string, command: string, inLab: InLab): Promise<string>;
+  /** Runs a shell command as root and returns its output. Rejects if it fails. `input`: a local file that it reads. */
+  root(node: string, command: string, inLab: InLab, input?: string): Promise<string>;
   /** Authorizes a key for root on the nodes and returns the inventory's `shell` setting. */
   grantShell(): Promise<object>;
   /** Starts ProxWarden; with `answers`, at a terminal. */

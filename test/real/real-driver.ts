@@ -12,7 +12,7 @@ import { shellQuote, sh } from '../../lib/system/sh.ts';
 import { Cluster } from './cluster.ts';
 import type { Config } from './config.ts';
 import { Devices } from './devices.ts';
-import type { Answers, Driver, Process } from './driver.ts';
+import type { Answers, Driver, InLab, Process } from './driver.ts';
 import { Observer, type Copy } from './observer.ts';
 import { killProcessesOf, startProcess } from './processes.ts';
 import { MARK } from './reset.ts';
@@ -107,8 +107,8 @@ export class RealDriver implements Driver {
     }
   }
 
-  root(node: string, command: string): Promise<string> {
-    return this.#ssh.run(node, command);
+  root(node: string, command: string, _inLab?: InLab, input?: string): Promise<string> {
+    return this.#ssh.run(node, command, input);
   }
 
   async grantShell(): Promise<object> {

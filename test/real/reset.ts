@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import { InputError } from '../../lib/util/errors.ts';
 import { isDrillVmid } from '../../lib/model/copies/drill.ts';
+import { frequentStorageOf } from '../../lib/model/cluster/frequent-storage.ts';
 import { DRILL_POOL } from '../../lib/model/cluster/roles.ts';
 import type { Cluster } from './cluster.ts';
 import { storagesOf } from './combination.ts';
@@ -35,8 +36,16 @@ async function ownVolumes(
   return volumes.filter(({ vmid }) => vmid !== undefined && isOwn(vmid));
 }
 
-function places({ site }: Driver, { nodes }: Cluster): { node: string; storage: string }[] {
-  return nodes.flatMap(({ name }) => storagesOf(site).map((id) => ({ node: name, storage: id })));
+function places({ nodes }: Cluster, storages: readonly string[]): { node: string; storage: string }[] {
+  return nodes.flatMap(({ name }) => storages.map((id) => ({ node: name, storage: id })));
+}
+
+/** The existing storage entries of five-minute jobs. */
+async function frequentStorages({ site }: Driver, cluster: Cluster): Promise<string[]> {
+  const types = await cluster.storageTypes();
+  return storagesOf(site)
+    .map(frequentStorageOf)
+    .filter((id) => types.has(id));
 }
 
 /** Marks the cluster as the suite's. Throws InputError if it differs from the config or holds anything that a reset could harm. */
@@ -52,7 +61,8 @@ export async function claim(driver: Driver, cluster: Cluster): Promise<void> {
   if (!isClaimed && missing.length === 0) {
     if ((await cluster.column('/access/users', 'userid')).includes(USER))
       problems.push(`the user ${USER} exists`);
-    for (const place of places(driver, cluster))
+    for (const id of await frequentStorages(driver, cluster)) problems.push(`the storage ${id} exists`);
+    for (const place of places(cluster, storagesOf(driver.site)))
       for (const { volid } of await ownVolumes(cluster, place.node, place.storage))
         problems.push(`${volid} has a vmid that the suite uses`);
   }
@@ -80,12 +90,14 @@ export async function reset(driver: Driver, cluster: Cluster): Promise<void> {
   await remove('/cluster/ha/resources', 'sid', (sid) => isOwn(Number(sid.split(':')[1])));
   await remove('/cluster/backup', 'id', (id) => id.startsWith('proxwarden'));
   await Promise.all(cluster.nodes.map(({ name }) => clearNode(driver, cluster, name)));
-  for (const { node, storage } of places(driver, cluster))
+  const frequent = await frequentStorages(driver, cluster);
+  for (const { node, storage } of places(cluster, [...storagesOf(driver.site), ...frequent]))
     for (const volume of await ownVolumes(cluster, node, storage)) {
       const path = `/nodes/${node}/storage/${storage}/content/${encodeURIComponent(volume.volid)}`;
       if (volume.protected === true) await cluster.call('PUT', path, { protected: 0 });
       await cluster.call('DELETE', path);
     }
+  await remove('/storage', 'storage', (id) => frequent.includes(id));
   await remove('/access/users', 'userid', (id) => id === USER);
   await remove('/access/roles', 'roleid', (id) => id.startsWith('ProxWarden'));
   const keys = '/etc/pve/priv/authorized_keys';

@@ -23,10 +23,10 @@ export class Ssh {
     this.#env = { PATH: process.env['PATH'] ?? '', SSH_ASKPASS: askPass, SSH_ASKPASS_REQUIRE: 'force' };
   }
 
-  /** Returns the command's output. Rejects if it fails. */
-  async run(node: string, command: string): Promise<string> {
+  /** Returns the command's output. Rejects if it fails. `input`: a local file for its standard input. */
+  async run(node: string, command: string, input = '/dev/null'): Promise<string> {
     const $ = sh({ env: this.#env, timeoutMs: COMMAND_MS });
-    const { stdout, failure } = await $`ssh ${this.#arguments(node, command)}`;
+    const { stdout, failure } = await $`ssh ${this.#arguments(node, command)} <${input}`;
     if (failure !== null) throw new Error(`${command} on ${node}: ${failure} ${stdout}`.trim());
     return stdout.trimEnd();
   }

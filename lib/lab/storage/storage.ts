@@ -71,7 +71,7 @@ export const TEMPLATE = 'alpine-3.19-default_20240207_amd64.tar.zst';
 /** The storages, with their disks and archives. */
 export class Storages {
   readonly #core: Core;
-  readonly #specs: readonly StorageSpec[];
+  #specs: readonly StorageSpec[];
   readonly #full = new Set<string>();
   /** When each unreachable storage was lost, by `storage` or `storage@node`. */
   readonly #unmounted = new Map<string, number>();
@@ -122,6 +122,11 @@ export class Storages {
 
   all(): readonly StorageSpec[] {
     return this.#specs;
+  }
+
+  /** `pvesm add` */
+  add(storage: StorageSpec): void {
+    this.#specs = [...this.#specs, storage];
   }
 
   find(id: string): StorageSpec | undefined {
