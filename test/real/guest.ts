@@ -10,7 +10,7 @@ import { until, type Patience } from './wait.ts';
 export const FIRST_VMID = 9101;
 
 /** How long a guest may take to respond after its start. A VM may be emulated. */
-const BOOT_SECONDS: Readonly<Record<Kind, number>> = { container: 60, vm: 300 };
+export const BOOT_SECONDS: Readonly<Record<Kind, number>> = { container: 60, vm: 300 };
 
 export interface GuestOptions {
   readonly node: string;

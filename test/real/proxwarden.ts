@@ -7,6 +7,7 @@ import * as z from 'zod';
 import type { Cluster } from './cluster.ts';
 import type { Devices, Notification } from './devices.ts';
 import type { Answers, Driver, Process, Result, Site } from './driver.ts';
+import { BOOT_SECONDS } from './guest.ts';
 import { assertNoSplitBrain, type Patience } from './wait.ts';
 
 /** Whether ProxWarden has only its API token, or also a root shell on the nodes. */
@@ -211,7 +212,9 @@ export class ProxWarden {
   /** The usual start of a sequence: `init`, the equipment, short graces and `settings`, a backup of each guest, and a healthy poll. */
   async setUp(settings: Settings = {}): Promise<void> {
     await this.init();
-    this.configure({ ...(await this.equipment()), ...IMPATIENT, ...settings });
+    const hasVm = (await this.#cluster.guests()).some(({ type }) => type === 'qemu');
+    const slowBoot = hasVm ? { 'defaults.failover.verify': `${BOOT_SECONDS.vm}s` } : {};
+    this.configure({ ...(await this.equipment()), ...IMPATIENT, ...slowBoot, ...settings });
     await this.run('backup');
     await this.pollUntil('all guests are healthy', ({ code }) => code === 0);
   }
