@@ -19,6 +19,10 @@ export const lab = defineCommand({
         describe: 'with up: the number of nodes, 2 to 8 [3; 2 with --standalone or --qdevice]',
       })
       .option('standalone', { type: 'boolean', describe: 'with up: stand-alone nodes instead of a cluster' })
+      .option('mutual', {
+        type: 'boolean',
+        describe: 'with up: two stand-alone nodes that each run ProxWarden and keep the backups of the other',
+      })
       .option('qdevice', {
         type: 'boolean',
         describe: 'with up: add a QDevice, so that one of two nodes keeps quorum when the other fails',

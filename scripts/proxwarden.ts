@@ -62,7 +62,13 @@ function print(stream: NodeJS.WriteStream, text: string): void {
   stream.write(`${written(stream, text)}\n`);
 }
 
-void main(process.argv.slice(2), COMMANDS, {
+/** With this variable a command runs as if on that node of the lab. The lab is loaded only then. */
+const run: typeof main =
+  (process.env['PROXWARDEN_LAB_NODE'] ?? '') === ''
+    ? main
+    : async (...args) => (await import('../lib/lab/cli/on-node.ts')).mainOnLabNode(...args);
+
+void run(process.argv.slice(2), COMMANDS, {
   runtime: systemRuntime(),
   io: {
     out: (text) => print(process.stdout, text),

@@ -31,13 +31,16 @@ const typed = (given: Partial<Topology>): Topology | null =>
     ...given,
   });
 
-const SHAPES: readonly Topology[] = [2, 3, 4, 8].flatMap((nodes) =>
-  [false, true].flatMap((pbs) => [
-    { nodes, pbs, standalone: false, qdevice: false },
-    { nodes, pbs, standalone: true, qdevice: false },
-    ...(nodes % 2 === 0 ? [{ nodes, pbs, standalone: false, qdevice: true }] : []),
-  ]),
-);
+const MUTUAL: Topology = { nodes: 2, pbs: true, standalone: true, qdevice: false, mutual: true };
+const SHAPES: readonly Topology[] = [2, 3, 4, 8]
+  .flatMap((nodes): Topology[] =>
+    [false, true].flatMap((pbs) => [
+      { nodes, pbs, standalone: false, qdevice: false },
+      { nodes, pbs, standalone: true, qdevice: false },
+      ...(nodes % 2 === 0 ? [{ nodes, pbs, standalone: false, qdevice: true }] : []),
+    ]),
+  )
+  .concat(MUTUAL);
 
 test('flags select the topology; a QDevice and stand-alone nodes imply two nodes', () => {
   assert.equal(typed({}), null);

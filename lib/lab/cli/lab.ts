@@ -27,6 +27,7 @@ interface LabArgs extends CommonArgs {
   readonly standalone: boolean | undefined;
   readonly qdevice: boolean | undefined;
   readonly pbs: boolean | undefined;
+  readonly mutual: boolean | undefined;
   readonly speed: number;
   readonly startSeconds: number | undefined;
   readonly background: boolean;

@@ -119,6 +119,12 @@ export async function labUp(options: LabUpOptions): Promise<RunningLab> {
     speed,
     randomHex: (bytes) => randomBytes(bytes).toString('hex'),
   });
+  const bootedAt = new Map<string, number | null>();
+  lab.onChange(() => {
+    for (const { name, power } of lab.nodeStatus())
+      if (power === 'off') bootedAt.set(name, null);
+      else if (bootedAt.get(name) === null) bootedAt.set(name, clock.now());
+  });
   const parts: { close(): Promise<void> }[] = [];
   let ending: Promise<void> | null = null;
   /** Stops everything except the control endpoint, which still has to respond to `down`. */
@@ -135,6 +141,7 @@ export async function labUp(options: LabUpOptions): Promise<RunningLab> {
     startedAt,
     speed,
     ports,
+    bootedAt: Object.fromEntries(Object.keys(api).map((name) => [name, bootedAt.get(name) ?? 0])),
     plugs: Object.fromEntries(Object.keys(api).map((name) => [name, lab.plug(name)])),
     events: lab.events.slice(-EVENTS_SHOWN),
     problems,

@@ -2,6 +2,7 @@
 import {
   backupStorage,
   examplePorts,
+  otherNode,
   placeOf,
   sshPort,
   type ExampleName,
@@ -21,6 +22,13 @@ const HOST = '127.0.0.1';
 const NAMES = ['dns', 'db', 'web', 'wiki'] as const;
 type ContainerName = (typeof NAMES)[number];
 
+const MUTUAL_PAIR = `
+# Both nodes run ProxWarden with these files, and each fails the other's guests over once you confirm its failure.
+pair: { nodes: [pve1, pve2], mutual: true }
+`;
+const STARTS_AT_BOOT = `
+    failover: { autostart: pve, returnRisk: accepted } # keeps onboot=1, and may briefly run twice`;
+
 /**
  * Returns the YAML for a cluster with the given topology, or for one of its stand-alone nodes. The committed
  * inventory/example/home.yaml is the result for the default topology and port base 18000.
@@ -32,11 +40,12 @@ export function exampleInventory(
 ): string {
   const ports = examplePorts(portBase, shape);
   const nodes = Object.entries(ports.api).filter(([name]) => alone === undefined || name === alone);
+  const isMutual = shape.mutual === true;
   const backups = shape.pbs ? 'backup server' : 'NAS';
   const plug = (node: string): string => `http://${HOST}:${ports.plugs}/plug/${node}/relay`;
   return `# yaml-language-server: $schema=../schema.json
 #
-# The inventory of the simulated ${alone === undefined ? 'cluster' : `node ${alone}`}: ${describeTopology(shape)}, four containers, a virtual machine, one ${backups} for the backups.
+# The inventory of the simulated ${alone === undefined ? 'cluster' : `node ${alone}`}: ${describeTopology(shape)}, four containers, a virtual machine, one ${backups} ${isMutual ? 'on each node' : 'for the backups'}.
 # Start ${alone === undefined ? 'the cluster' : 'all nodes'} with \`proxwarden lab up${topologyFlags(shape)}\`, then pass this directory to \`--inventory\`.
 # A production inventory looks the same, with your own addresses. Keep it in git and review changes in pull requests.
 
@@ -51,11 +60,11 @@ ${nodes.map(([, port]) => `    - https://${HOST}:${port}`).join('\n')}
   token: file:.lab/token
   # The CA that signed the nodes' certificates. Alternative: { fingerprint: "AB:CD:…" }.
   tls: { ca: .lab/ca.pem }
-${alone === undefined && isPair(shape) ? rootShell(portBase) : ''}
+${alone === undefined && isPair(shape) ? rootShell(portBase) : ''}${isMutual && alone === 'pve1' ? MUTUAL_PAIR : ''}
 # Canaries test the ProxWarden host's own network. Use devices that always respond, such as a gateway or a NAS.
 # If fewer than half of them respond, ProxWarden assumes a local network problem and takes no action.
 canaries:
-  - tcp:${HOST}:${ports.nas} # the ${backups}
+  - tcp:${HOST}:${ports.nas} # the ${isMutual ? 'switch' : backups}
   - tcp:${HOST}:${ports.plugs} # the smart plugs
 
 # Fencing powers a node off before its guests start elsewhere. Here each node has a smart plug.
@@ -105,6 +114,8 @@ containers:${containers(ports, shape, alone)}${guests(ports, shape, alone)}`;
 /** The other node's job backs up a copy, so its storage is read too. */
 function backupSetting(shape: Topology, alone: string | undefined): string {
   if (alone === undefined) return backupStorage(shape, alone);
+  if (shape.mutual === true)
+    return `[${backupStorage(shape, otherNode(alone))}, ${backupStorage(shape, alone)}] # the other node's first`;
   const nodes = [alone, ...nodeNames(shape).filter((node) => node !== alone)];
   return `[${nodes.map((node) => backupStorage(shape, node)).join(', ')}] # one per node, because Proxmox VE prunes by vmid`;
 }
@@ -128,7 +139,7 @@ guests:
 function targetsOf(name: ExampleName, shape: Topology, alone: string | undefined): string {
   const place = placeOf(name, shape);
   // In a two-node cluster, the home node is the only remaining target after a failover.
-  const isLeft = alone === undefined && nodeNames(shape).length === 2;
+  const isLeft = (alone === undefined || shape.mutual === true) && nodeNames(shape).length === 2;
   return [...place.targets, ...(isLeft ? [place.home] : [])]
     .map((node) => (alone === undefined ? node : `${node}/${node}`))
     .join(', ');
@@ -154,7 +165,7 @@ function containers(ports: ExamplePorts, shape: Topology, alone: string | undefi
     nodes: [${targets('dns')}] # target nodes, in order of preference
     checks: # all of them must pass
       - tcp: ${HOST}:${ports.dns}
-      - dns: { server: '${HOST}:${ports.dns}', name: example.org, type: A }
+      - dns: { server: '${HOST}:${ports.dns}', name: example.org, type: A }${shape.mutual === true ? STARTS_AT_BOOT : ''}
     hooks:
       after: [hooks/log-failover.sh] # runs after the failover, and appends a line to .lab/hooks.log
 `,

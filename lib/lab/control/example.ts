@@ -87,7 +87,7 @@ const HOMES = {
 } as const;
 export type ExampleName = keyof typeof HOMES;
 
-/** Each stand-alone node assigns vmids independently, so the vmids overlap. */
+/** Each stand-alone node assigns vmids independently, so the vmids overlap. A mutual pair would need namespaces for that. */
 const STANDALONE_VMIDS: Partial<Record<ExampleName, number>> = { db: 101, wiki: 102 };
 
 export interface Place {
@@ -102,7 +102,7 @@ export function placeOf(name: ExampleName, shape: Topology): Place {
   const { vmid, home, targets } = HOMES[name];
   const nodes = nodeNames(shape);
   return {
-    vmid: (shape.standalone ? STANDALONE_VMIDS[name] : undefined) ?? vmid,
+    vmid: (shape.standalone && shape.mutual !== true ? STANDALONE_VMIDS[name] : undefined) ?? vmid,
     host: vmid,
     home: nodes.includes(home) ? home : 'pve2',
     targets: [...targets, ...(name === 'wiki' ? [] : nodes.slice(3))].filter((node) => nodes.includes(node)),
@@ -154,8 +154,11 @@ export function exampleWorld(wanted: Wanted & { readonly alone?: string }): Worl
       return { ...guest, ip: `${ip}/24`, gateway, services: [...services, { ...own, host: ip }] };
     })
     .filter(({ node }) => here(node))
-    // ProxWarden starts the guests of stand-alone nodes (autostart: proxwarden).
-    .map((guest) => ({ ...guest, onboot: alone === undefined }));
+    // ProxWarden starts the guests of stand-alone nodes, except for a mutual pair's name server and unprotected guest.
+    .map((guest) => ({
+      ...guest,
+      onboot: alone === undefined || (shape.mutual === true && ['dns', 'wiki'].includes(guest.hostname)),
+    }));
   const vm = placeOf('homeassistant', shape);
   const address = ownAddress(portBase, vm.host);
   const vms: readonly VmSpec[] = here(vm.home)
@@ -173,7 +176,7 @@ export function exampleWorld(wanted: Wanted & { readonly alone?: string }): Worl
         },
       ]
     : [];
-  const backups = backupStorage(shape, alone);
+  const backups = backupStorage(shape, shape.mutual === true ? otherNode(alone) : alone);
   const storages: readonly StorageSpec[] = [
     {
       id: 'local',
@@ -183,14 +186,16 @@ export function exampleWorld(wanted: Wanted & { readonly alone?: string }): Worl
       sizeMiB: 20_480,
     },
     ...(alone === undefined ? [backups] : nodeNames(shape).map((node) => backupStorage(shape, node))).map(
-      (id): StorageSpec => ({
+      (id, index): StorageSpec => ({
         id,
         type: shape.pbs ? 'pbs' : 'dir',
         path: `/mnt/pve/${id}`,
         content: ['backup'],
         shared: true,
         sizeMiB: 102_400,
-        server: backupServerAddress(portBase) ?? '127.0.0.2',
+        server:
+          (shape.mutual === true ? nodeAddress(portBase, index) : backupServerAddress(portBase)) ??
+          '127.0.0.2',
         // Stand-alone nodes are independent, but see the same backups.
         ...(alone === undefined ? {} : { export: id }),
       }),
@@ -219,6 +224,11 @@ export function exampleWorld(wanted: Wanted & { readonly alone?: string }): Worl
     tokens: [{ id: EXAMPLE_TOKEN_ID, secret, privileges: leastPrivileges(storages) }],
     throughputMiB: MIB_PER_SECOND,
   };
+}
+
+/** The other node of a mutual pair. */
+export function otherNode(node: string | undefined): string {
+  return node === 'pve1' ? 'pve2' : 'pve1';
 }
 
 /** Each stand-alone node has a dedicated storage, because Proxmox VE prunes by vmid. */

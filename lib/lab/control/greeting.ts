@@ -37,8 +37,9 @@ export function greeting(
   const { api } = examplePorts(portBase, shape);
   const endpoints = Object.values(api).map((port) => `https://127.0.0.1:${port}`);
   const tries = toTry(shape);
+  const isMutual = shape.mutual === true;
   const width = Math.max(...tries.map(([command]) => command.length));
-  return [
+  const usage = [
     `the lab is up (pid ${pid}): ${describeTopology(shape, ` of Proxmox VE ${pve === 8 ? '8.4' : '9.1'}`)}`,
     `  API    ${endpoints.join(' ')}`,
     `  token  ${join(labDirectory(dir), 'token')}`,
@@ -47,8 +48,18 @@ export function greeting(
       : 'to use the lab in all commands, run',
     // The lab's ssh program provides root access to the nodes.
     `  export PROXWARDEN_INVENTORY=${quoted(dir)}${isPair(shape) ? ` PATH=${quoted(join(labDirectory(dir), 'bin'))}:"$PATH"` : ''}`,
-    'then try (this inventory has automatic failover on, and no grace periods)',
+    ...(isMutual
+      ? [
+          'each node runs ProxWarden; choose the one on which your commands run',
+          '  export PROXWARDEN_LAB_NODE=pve2',
+          'then try',
+        ]
+      : ['then try (this inventory has automatic failover on, and no grace periods)']),
     ...tries.map(([command, what]) => `  ${programIn(env)} ${command.padEnd(width)}  ${what}`),
+  ];
+  if (isMutual) return usage.join('\n');
+  return [
+    ...usage,
     '',
     'to practice setting up your own cluster, run',
     // This makes every command that `init` suggests use the same inventory.
@@ -90,7 +101,18 @@ function quoted(path: string): string {
 }
 
 function toTry(shape: Topology): (readonly [command: string, what: string])[] {
-  const { standalone, qdevice } = shape;
+  const { standalone, qdevice, mutual } = shape;
+  if (mutual === true)
+    return [
+      ['check-and-failover', 'what the timer runs; all is healthy'],
+      ['audit', 'show what a failure or a boot would cost'],
+      ['lab kill pve1', 'crash the node with dns and web'],
+      ['failover --node pve1', 'power it off, and take its guests over'],
+      ['lab revive pve1', 'boot it again, which takes 15 s'],
+      ['check-and-failover', 'keep its old copies stopped'],
+      ['status', 'show where each guest runs now'],
+      ['lab down', 'stop the lab'],
+    ];
   return [
     ['doctor', 'show what would happen if a node failed'],
     ['check-and-failover', 'what the timer runs; all is healthy'],

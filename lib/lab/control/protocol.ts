@@ -67,6 +67,8 @@ export const LabReport = z.object({
   startedAt: z.number(),
   speed: z.number(),
   ports: z.record(z.string(), z.number().int()).readonly(),
+  /** When each node was last powered on; 0: before the lab started, or it is off. */
+  bootedAt: z.record(z.string(), z.number()).readonly().optional(),
   /** Smart plugs by node. */
   plugs: z.record(z.string(), OnOff).readonly(),
   /** The latest events, oldest first. */

@@ -11,6 +11,8 @@ export interface Topology {
   readonly qdevice: boolean;
   /** The backups are on a Proxmox Backup Server, not on a NAS. */
   readonly pbs: boolean;
+  /** Two stand-alone nodes, each of which runs ProxWarden and a backup server for the other. */
+  readonly mutual?: boolean;
 }
 
 export const DEFAULT_TOPOLOGY: Topology = { nodes: 3, standalone: false, qdevice: false, pbs: false };
@@ -20,7 +22,12 @@ const MAX_NODES = 8;
 export function topologyFromFlags(typed: {
   readonly [Key in keyof Topology]: Topology[Key] | undefined;
 }): Topology | null {
-  const { nodes, standalone = false, qdevice = false, pbs = false } = typed;
+  const { nodes, standalone = false, qdevice = false, pbs = false, mutual = false } = typed;
+  if (mutual && (qdevice || (nodes ?? 2) !== 2))
+    throw new InputError('a mutual pair has two stand-alone nodes and no QDevice', {
+      hint: 'omit --nodes and --qdevice',
+    });
+  if (mutual) return { nodes: 2, standalone: true, qdevice, pbs: true, mutual };
   if (nodes === undefined && !standalone && !qdevice && !pbs) return null;
   const shape = {
     nodes: nodes ?? (standalone || qdevice ? 2 : DEFAULT_TOPOLOGY.nodes),
@@ -42,7 +49,8 @@ export function topologyFromFlags(typed: {
 }
 
 /** ` --nodes 2 --qdevice`; empty for the default topology. */
-export function topologyFlags({ nodes, standalone, qdevice, pbs }: Topology): string {
+export function topologyFlags({ nodes, standalone, qdevice, pbs, mutual }: Topology): string {
+  if (mutual === true) return ' --mutual';
   const usual = standalone || qdevice ? 2 : DEFAULT_TOPOLOGY.nodes;
   return [
     nodes === usual ? '' : ` --nodes ${nodes}`,
@@ -68,6 +76,7 @@ export function topologyIn(inventory: string): Topology {
       standalone: has('standalone'),
       qdevice: has('qdevice'),
       pbs: has('pbs'),
+      mutual: has('mutual'),
     }) ?? DEFAULT_TOPOLOGY
   );
 }
