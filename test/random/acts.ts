@@ -32,7 +32,7 @@ const name = fc.constantFrom(...NAMES);
 const host = fc.constantFrom(...NAMES.map((_, index) => `10.0.0.${101 + index}`));
 
 /** An event in the world, never a command. */
-function worldly(): fc.Arbitrary<string> {
+export function worldly(): fc.Arbitrary<string> {
   return fc.oneof(
     { weight: 6, arbitrary: node.map((n) => `kill ${n}`) },
     { weight: 5, arbitrary: node.map((n) => `revive ${n}`) },
@@ -94,7 +94,7 @@ function command(): fc.Arbitrary<string> {
 }
 
 /** A fault of the API or of the runner, or an event in the middle of the next command. */
-function trouble(): fc.Arbitrary<string> {
+export function trouble(): fc.Arbitrary<string> {
   const call = fc.constantFrom(...CALLS);
   const act = worldly();
   return fc.oneof(
@@ -221,5 +221,5 @@ export function fitted(step: string, { nodes, containers }: RandomWorld): string
 
 /** Whether a step is a command of ProxWarden. All others are faults or operator actions. */
 export function isCommand(step: string): boolean {
-  return /^(cron|run|word|rehearse)\b/.test(step);
+  return /^(cron|run|word|rehearse|on|join)\b/.test(step);
 }

@@ -27,7 +27,27 @@ export interface Told {
 }
 
 /** Plays a story. Rejects with the first violated invariant and the end of the log. */
-export async function playRandom(world: RandomWorld, steps: readonly string[]): Promise<Told> {
+export function playRandom(world: RandomWorld, steps: readonly string[]): Promise<Told> {
+  return playStory(world, async (stage, step, told) => {
+    const attached = attachments(world, stage);
+    await step('cron');
+    for (const text of [...world.prepared, ...steps]) await step(text);
+    for (const text of healing(world, stage)) await step(text);
+    // A healthy guest's config is read once an hour.
+    if (world.hasOwner === true) await step('wait 61m');
+    await step('cron 8');
+    if (world.hasOwner === true) await settle(world, stage, step);
+    told.held = await assertRecovers(stage, step, meantToRun(world, stage, steps));
+    await step('cron 2');
+    if (world.hasOwner === true) told.home = await goHome(world, stage, step, attached);
+  });
+}
+
+/** Lets `tell` carry out steps, and checks the invariants after each and at the end. */
+export async function playStory(
+  world: RandomWorld,
+  tell: (stage: Stage, step: (text: string) => Promise<void>, told: Told) => Promise<void>,
+): Promise<Told> {
   const stage = new Stage(world.world, { inventory: world.inventory });
   const truth = new Truth(stage, world);
   const told: Told = {
@@ -40,7 +60,6 @@ export async function playRandom(world: RandomWorld, steps: readonly string[]): 
     garbled: 0,
     home: 0,
   };
-  const attached = attachments(world, stage);
   let now = '';
   const step = async (text: string): Promise<void> => {
     now = text;
@@ -56,16 +75,7 @@ export async function playRandom(world: RandomWorld, steps: readonly string[]): 
     assert.deepEqual(truth.broken, []);
   };
   try {
-    await step('cron');
-    for (const text of [...world.prepared, ...steps]) await step(text);
-    for (const text of healing(world, stage)) await step(text);
-    // A healthy guest's config is read once an hour.
-    if (world.hasOwner === true) await step('wait 61m');
-    await step('cron 8');
-    if (world.hasOwner === true) await settle(world, stage, step);
-    told.held = await assertRecovers(stage, step, meantToRun(world, stage, steps));
-    await step('cron 2');
-    if (world.hasOwner === true) told.home = await goHome(world, stage, step, attached);
+    await tell(stage, step, told);
     stage.rules.harm();
     stage.rules.files(stage.folder);
     theEnd(world, stage, truth);
@@ -78,9 +88,16 @@ export async function playRandom(world: RandomWorld, steps: readonly string[]): 
     return told;
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
-    throw new Error(`at "${now}": ${why}\n${stage.finish().split('\n').slice(-80).join('\n')}`, {
-      cause: error,
-    });
+    throw new Error(
+      `at "${now}": ${why}\n${stage
+        .finish()
+        .split('\n')
+        .slice(-Number(process.env['LOG_LINES'] ?? 80))
+        .join('\n')}`,
+      {
+        cause: error,
+      },
+    );
   } finally {
     stage.close();
   }
@@ -106,7 +123,7 @@ function* healing({ nodes, containers, isPair = false }: RandomWorld, stage: Sta
 }
 
 /** All guests except those that an operator has stopped in the story, and that ProxWarden therefore leaves stopped. */
-function meantToRun({ containers }: RandomWorld, stage: Stage, steps: readonly string[]): string[] {
+export function meantToRun({ containers }: RandomWorld, stage: Stage, steps: readonly string[]): string[] {
   const isStopped = (name: string): boolean =>
     steps.some((step) => new RegExp(`(stop of ${name} by hand|the owner .* of ${name})$`).test(step)) &&
     stage.state().containers[name]?.verdict?.kind === 'stopped-by-hand';

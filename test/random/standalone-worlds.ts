@@ -12,6 +12,10 @@ interface Draw {
   readonly restart: 0 | 1;
   /** Each node serves a backup storage for the other, and `backup.storage` lists both. */
   readonly crossBackups: boolean;
+  /** In a mutual pair: each node has a plug too. */
+  readonly hasPlugs?: boolean;
+  /** In a mutual pair: the last guest keeps `onboot=1`. */
+  readonly hasEagerGuest?: boolean;
 }
 
 /** The nodes differ in all that the inventory names per node. Each calls its own backup storage `nas`, unless it `serves` one. */
@@ -36,10 +40,19 @@ const draws: fc.Arbitrary<Draw> = fc.record({
 });
 
 /** Only an operator proves that a node is off, and the inventory accepts no risk, so two copies never run. */
-export const standaloneWorld: fc.Arbitrary<RandomWorld> = draws.map((drawn) => build(drawn, false));
+export const standaloneWorld: fc.Arbitrary<RandomWorld> = draws.map((drawn) => build(drawn, 'manual'));
 
 /** The nodes have rehearsed plugs and fence each other. `onboot` is on. */
-export const pairWorld: fc.Arbitrary<RandomWorld> = draws.map((drawn) => build(drawn, true));
+export const pairWorld: fc.Arbitrary<RandomWorld> = draws.map((drawn) => build(drawn, 'automatic'));
+
+/** ProxWarden runs on both nodes, which keep each other's backups. */
+export const mutualWorld: fc.Arbitrary<RandomWorld> = fc
+  .record({ drawn: draws, hasPlugs: fc.boolean(), hasEagerGuest: fc.boolean() })
+  .map(({ drawn, ...rest }) => mutualWorldOf({ ...drawn, ...rest }));
+
+export function mutualWorldOf(drawn: Omit<Draw, 'standby' | 'crossBackups'>): RandomWorld {
+  return build({ ...drawn, standby: false, crossBackups: true }, 'mutual');
+}
 
 function plugOf(node: string): unknown {
   const url = `http://10.0.0.8/plug/${node}/relay`;
@@ -48,7 +61,8 @@ function plugOf(node: string): unknown {
   };
 }
 
-function build(drawn: Draw, isPair: boolean): RandomWorld {
+function build(drawn: Draw, mode: 'manual' | 'automatic' | 'mutual'): RandomWorld {
+  const [isPair, isMutual] = [mode === 'automatic', mode === 'mutual'];
   const [attic, cellar] = SITES;
   const guests = drawn.isVm.map((isVm, index) => ({
     vmid: 101 + Math.floor(index / 2),
@@ -57,6 +71,7 @@ function build(drawn: Draw, isPair: boolean): RandomWorld {
     host: `10.0.0.${101 + index}`,
     isVm,
   }));
+  const eager = drawn.hasEagerGuest === true ? guests.slice(-1).map(({ name }) => name) : [];
   const guestsOn = (site: Site): typeof guests => guests.filter(({ node }) => node === site.node);
   const worldOf = (site: Site, other: Site): Record<string, unknown> => {
     const ofKind = (wantsVm: boolean): Record<string, unknown>[] =>
@@ -67,7 +82,7 @@ function build(drawn: Draw, isPair: boolean): RandomWorld {
           name,
           node,
           storage: site.storage,
-          onboot: isPair,
+          onboot: isPair || eager.includes(name),
           serves: [`http ${host}:80`],
         }));
     return {
@@ -104,7 +119,14 @@ function build(drawn: Draw, isPair: boolean): RandomWorld {
       cluster: site.cluster,
       api: { endpoints: [site.endpoint], token: 'env:PROXWARDEN_TOKEN' },
       canaries: ['tcp:10.0.0.1:53', 'tcp:10.0.0.9:8007'],
-      nodes: { [site.node]: { fence: [isPair ? plugOf(site.node) : 'manual'] } },
+      nodes: {
+        [site.node]: {
+          fence: [
+            ...(isPair || drawn.hasPlugs === true ? [plugOf(site.node)] : []),
+            ...(isPair ? [] : ['manual']),
+          ],
+        },
+      },
       // Only a root shell removes the lock of an interrupted backup.
       ...(isPair ? { shell: { ssh: { user: 'root' } } } : {}),
       ...(isPair && site === attic
@@ -116,6 +138,7 @@ function build(drawn: Draw, isPair: boolean): RandomWorld {
             },
           }
         : {}),
+      ...(isMutual && site === attic ? { pair: { nodes: [site.cluster, other.cluster], mutual: true } } : {}),
       ...(site === attic ? { limits: { failoversPerRun: 3 } } : {}),
       defaults: {
         failureThreshold: drawn.threshold,
@@ -134,15 +157,27 @@ function build(drawn: Draw, isPair: boolean): RandomWorld {
         },
       },
       guests: Object.fromEntries(
-        guestsOn(site).map(({ vmid, name, host }) => [name, { vmid, checks: [{ http: `http://${host}/` }] }]),
+        guestsOn(site).map(({ vmid, name, host }) => [
+          name,
+          {
+            vmid,
+            checks: [{ http: `http://${host}/` }],
+            ...(eager.includes(name) ? { failover: { autostart: 'pve', returnRisk: 'accepted' } } : {}),
+          },
+        ]),
       ),
     });
   return {
-    world: WorldFile.parse({ ...worldOf(attic, cellar), others: { cellar: worldOf(cellar, attic) } }),
+    world: WorldFile.parse({
+      ...worldOf(attic, cellar),
+      onNodes: isMutual,
+      others: { cellar: worldOf(cellar, attic) },
+    }),
     inventory: `${inventoryOf(attic, cellar)}---\n${inventoryOf(cellar, attic)}`,
     nodes: SITES.map(({ node }) => node),
     containers: guests,
     prepared: [
+      ...(isMutual ? ['cron on pve1 pve2', 'join'] : []),
       ...(drawn.standby ? ['wait 1m'] : []),
       ...(isPair ? SITES : []).flatMap(({ node }) => [
         `run fence off ${node} --yes ${node}`,
@@ -152,5 +187,6 @@ function build(drawn: Draw, isPair: boolean): RandomWorld {
       ]),
     ],
     isPair,
+    ...(isMutual ? { mutual: { eager } } : {}),
   };
 }

@@ -10,6 +10,7 @@ import * as z from 'zod';
 import { count } from '../contract/count.ts';
 import { inWorker, serve, Workers } from '../scenarios/harness/workers.ts';
 import { fitted } from './acts.ts';
+import { playMutual } from './play-mutual.ts';
 import { playRandom } from './play.ts';
 import { randomWorld, type RandomWorld } from './worlds.ts';
 
@@ -77,7 +78,8 @@ async function playAll(stories: Stories, { seed, runs, path }: Task): Promise<Su
     fc.asyncProperty(
       fc.record({ world: stories.worlds ?? randomWorld, steps: stories.steps }),
       async ({ world, steps }) => {
-        const told = { ...(await playRandom(world, storyOf(world, steps))), runs: 1 };
+        const play = world.mutual === undefined ? playRandom : playMutual;
+        const told = { ...(await play(world, storyOf(world, steps))), runs: 1 };
         for (const key of KEYS) sums[key] += told[key];
       },
     ),
@@ -98,7 +100,7 @@ async function playAll(stories: Stories, { seed, runs, path }: Task): Promise<Su
       'inventory.yaml:',
       world.inventory,
       `world.yaml: ${JSON.stringify(world.world)}`,
-      `steps.yaml:\n${['cron', ...world.prepared, ...storyOf(world, steps)].map((step) => `- ${step}`).join('\n')}`,
+      `steps.yaml:\n${[...(world.mutual === undefined ? ['cron'] : []), ...world.prepared, ...storyOf(world, steps)].map((step) => `- ${step}`).join('\n')}`,
       error,
     ].join('\n'),
   );

@@ -42,7 +42,8 @@ export class Truth {
       canariesLost &&
       this.canariesLost() &&
       step.startsWith('cron') &&
-      begun.some((op) => op.kind !== 'reconcile')
+      // An instance on a node needs no canary to see that a guest there is stopped.
+      begun.some(({ kind }) => kind !== 'reconcile' && (kind !== 'start' || this.#world.mutual === undefined))
     )
       this.#break(`3: ${begun.map((op) => `${op.kind} of ${op.container}`).join(', ')} without canaries`);
     const limit = /failoversPerRun: (\d+)/.exec(this.#world.inventory)?.[1];
@@ -60,7 +61,7 @@ export class Truth {
 
   journals(): Map<string, Operation> {
     const all = new Map<string, Operation>();
-    for (const who of ['a', 'b']) {
+    for (const who of this.#world.mutual === undefined ? ['a', 'b'] : this.#world.nodes) {
       const folder = join(this.#stage.stateOf(who), 'operations');
       if (!existsSync(folder)) continue;
       for (const name of readdirSync(folder)) {

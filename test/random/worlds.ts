@@ -21,6 +21,8 @@ export interface RandomWorld {
   readonly prepared: readonly string[];
   /** The nodes are a pair, so a fenced one is powered on with `fence on`. */
   readonly isPair?: boolean;
+  /** ProxWarden runs on both nodes. These guests keep `onboot=1`, and accept the risk. */
+  readonly mutual?: { readonly eager: readonly string[] };
   /** The owner acts in Proxmox VE, and at the end settles every alert and moves every guest home. */
   readonly hasOwner?: boolean;
 }

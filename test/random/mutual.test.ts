@@ -1,0 +1,19 @@
+/**
+ * Plays random stories in a mutual pair, with one-way and partial network faults.
+ * `MUTUAL_RUNS=100 npm test -- random/mutual` plays that many new ones.
+ */
+import { mutualSteps } from './mutual-acts.ts';
+import { mutualWorld } from './standalone-worlds.ts';
+import { tellStories } from './stories.ts';
+
+tellStories({
+  file: import.meta.url,
+  title: 'in a mutual pair, no invariant is violated and no guest stays down without an alert',
+  worlds: mutualWorld,
+  steps: mutualSteps,
+  fixed: { seeds: [1, 2], runs: process.env['SOAK'] === undefined ? 1 : 150 },
+  variable: 'MUTUAL',
+  words: 'random/mutual',
+  told: (all) =>
+    `random stories in a mutual pair: ${all.runs} runs, ${all.faults} faults, ${all.failovers} failovers done, ${all.held} guests that needed the command of their alert`,
+});
