@@ -16,29 +16,55 @@ const PLUG_MS = 500;
 
 const NODES = ['pve1', 'pve2', 'pve3'];
 const HOST = '10.0.0.101';
+const FREQUENT_JOB = {
+  id: 'frequent',
+  schedule: '*/5',
+  vmids: [101],
+  prune: { 'keep-last': 12, 'keep-hourly': 24 },
+  options: { 'pbs-change-detection-mode': 'metadata' },
+};
 
-export interface Size {
+export interface Setup {
   readonly sizeMiB: number;
-  /** Whether pve3 keeps a standby. */
-  readonly standby: boolean;
+  /** The `standby` of the guest's entry. Default: off. */
+  readonly standby?: string;
+  /** A job backs the guest up to a backup server every five minutes. Default: one backup, four hours old. */
+  readonly isFrequent?: boolean;
+  /** As `init` sets it up: no plugs, and an operator confirms each failover. */
+  readonly isManual?: boolean;
 }
 
 /** A stage with `web`, CT 101 on pve1, and its backup. The caller closes it. */
-export function genuineStage({ sizeMiB, standby }: Size): Stage {
+export function genuineStage(setup: Setup): Stage {
+  const { sizeMiB, isFrequent = false } = setup;
   const storage = { sizeMiB: 10 * sizeMiB };
   const world = WorldFile.parse({
     storages: [
-      { id: 'local', content: ['rootdir', 'images'], ...storage },
-      { id: 'nas', content: ['backup'], shared: true, ...storage },
+      { id: 'local', type: isFrequent ? 'lvmthin' : 'dir', content: ['rootdir', 'images'], ...storage },
+      {
+        id: 'nas',
+        type: isFrequent ? 'pbs' : 'dir',
+        content: ['backup'],
+        shared: true,
+        sizeMiB: 1000 * sizeMiB,
+      },
     ],
-    containers: [{ vmid: 101, name: 'web', node: 'pve1', diskMiB: sizeMiB, serves: [`http ${HOST}:80`] }],
-    backups: [{ vmid: 101, age: '4h' }],
+    containers: [
+      {
+        vmid: 101,
+        name: 'web',
+        node: 'pve1',
+        diskMiB: sizeMiB,
+        ...(isFrequent ? { usedMiB: sizeMiB, diskMiB: 2 * sizeMiB } : {}),
+        serves: [`http ${HOST}:80`],
+      },
+    ],
+    backups: [{ vmid: 101, age: isFrequent ? '5m' : '4h' }],
+    ...(isFrequent ? { jobs: [FREQUENT_JOB], scheduler: 'quiet' } : {}),
     throughputMiB: THROUGHPUT_MIB,
     drills: true,
   });
-  const stage = new Stage(world, {
-    inventory: standby ? `${INVENTORY}    standby: { node: pve3 }\n` : INVENTORY,
-  });
+  const stage = new Stage(world, { inventory: inventoryOf(setup) });
   stage.program = plain;
   const { clock, lab, labs } = stage;
   labs.traps.push({
@@ -55,27 +81,30 @@ export function genuineStage({ sizeMiB, standby }: Size): Stage {
   return stage;
 }
 
-const plug = (node: string): string => `http://10.0.0.8/plug/${node}/relay`;
+function plugOf(node: string): string {
+  const relay = `http://10.0.0.8/plug/${node}/relay`;
+  return `http: { off: { url: '${relay}?turn=off' }, status: { url: '${relay}', field: ison, off: false } }`;
+}
 
-const INVENTORY = `
+const MAIL = "{ server: 'smtp://10.0.0.25:25', plaintext: true, from: a@example.org, to: b@example.org }";
+
+const inventoryOf = ({ standby = 'off', isManual = false }: Setup): string => `
 cluster: home
 api:
   endpoints: [${NODES.map((_, n) => `'https://10.0.0.${11 + n}:8006'`).join(', ')}]
   token: env:PROXWARDEN_TOKEN
 canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
-shell: { ssh: { user: root } }
+${isManual ? `notify: { to: [{ email: ${MAIL} }] }` : 'shell: { ssh: { user: root } }'}
 nodes:
-${NODES.map(
-  (node) =>
-    `  ${node}: { fence: [http: { off: { url: '${plug(node)}?turn=off' }, status: { url: '${plug(node)}', field: ison, off: false } }] }`,
-).join('\n')}
+${NODES.map((node) => `  ${node}: { fence: [${isManual ? 'manual' : plugOf(node)}] }`).join('\n')}
 defaults:
   interval: 10s
   backup: { storage: nas }
-  failover: { auto: true, restoreStorage: local }
+  failover: { auto: ${String(!isManual)}, restoreStorage: local }
 containers:
   web:
     vmid: 101
     nodes: [pve2, pve3]
     checks: [http: 'http://${HOST}/']
+    standby: ${standby}
 `;

@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
 import { batch } from './batch.ts';
 import { failover } from './failover.ts';
+import { frequent } from './frequent.ts';
 import { looks } from './looks.ts';
 import { isMet, ms, type Bench, type Measure } from './measure.ts';
 import { ping } from './ping.ts';
@@ -16,6 +17,7 @@ import { stateWrite } from './state-write.ts';
 /** In the order of the page. Each part has its own table. */
 const PARTS: Readonly<Record<string, Readonly<Record<string, Bench>>>> = {
   'Failover and restore': { outage: outages, failover, batch },
+  'Five-minute job, 1 GiB of data': { frequent },
   'Monitoring healthy guests': { 'start-up': startUp, quiet, looks, probes, ping },
   'Large installations': { scale, 'state-write': stateWrite },
 };

@@ -11,7 +11,7 @@ export interface Measure {
   /** The highest value that meets the goal. */
   readonly goal: number;
   /** The unit of value and goal. */
-  readonly unit: '×' | 'ms' | 'MB' | 'calls';
+  readonly unit: '×' | 'ms' | 'MB' | 'GiB' | 'calls';
   /** Why the goal is out of reach, if it is known to be. Shown only if the goal is missed. */
   readonly limit?: string | undefined;
 }

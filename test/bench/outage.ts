@@ -2,15 +2,17 @@
 import assert from 'node:assert/strict';
 import type { Stage } from '../scenarios/harness/stage.ts';
 import { carryOut } from '../scenarios/harness/steps.ts';
-import { genuineStage, type Size } from './genuine.ts';
+import { genuineStage, type Setup } from './genuine.ts';
 import { median, ms, type Bench, type Measure } from './measure.ts';
 
 const MINUTE_MS = 60_000;
 /** The seconds of the minute at which the power is cut, chosen to fall at different offsets between two polls. */
-const MOMENTS = [0, 7, 14, 21, 28, 35, 42, 49, 56];
-const CRON = '--for 55s --every 10s';
+export const MOMENTS = [0, 7, 14, 21, 28, 35, 42, 49, 56];
+export const CRON = '--for 55s --every 10s';
 
 const GIB = 1024;
+const STANDBY = '{ node: pve3 }';
+export const STARTED = / CT \d+ \(web\) started by /;
 
 interface Took {
   readonly wholeMs: number;
@@ -19,8 +21,8 @@ interface Took {
 }
 
 /** Measures from the time that `play` resolves to until the lab reports `end`. */
-async function took(size: Size, end: RegExp, play: (stage: Stage) => Promise<number>): Promise<Took> {
-  const stage = genuineStage(size);
+async function took(setup: Setup, end: RegExp, play: (stage: Stage) => Promise<number>): Promise<Took> {
+  const stage = genuineStage(setup);
   const { clock, lab, labs } = stage;
   const happened = (text: RegExp, since: number): number => {
     const event = lab.events.find((labEvent) => labEvent.at >= since && text.test(labEvent.text));
@@ -46,20 +48,40 @@ async function took(size: Size, end: RegExp, play: (stage: Stage) => Promise<num
   }
 }
 
-function outage(size: Size, second: number): Promise<Took> {
-  return took(size, / CT \d+ \(web\) started by /, async (stage) => {
+/** Cuts the power of pve1 at that second of the next minute, and returns the time. */
+export function cutPower(stage: Stage, second: number): number {
+  const { clock } = stage;
+  const cutAt = Math.ceil(clock.now() / MINUTE_MS) * MINUTE_MS + second * 1000;
+  stage.later(cutAt - clock.now(), () => carryOut(stage, 'kill pve1'));
+  return cutAt;
+}
+
+/** The time to the alert, plus the time from the operator's confirmation. The operator's own delay is left out. */
+function confirmedOutage(setup: Setup, second: number): Promise<Took> {
+  return took(setup, STARTED, async (stage) => {
+    const cutAt = cutPower(stage, second);
+    await carryOut(stage, `cron 4 ${CRON}`);
+    const alert =
+      stage.mails.find(({ subject }) => subject.includes('pve1 is down')) ?? assert.fail('no alert');
+    const responseMs = stage.clock.now() - alert.at;
+    await carryOut(stage, 'answer yes');
+    await carryOut(stage, 'run failover --node pve1');
+    return cutAt + responseMs;
+  });
+}
+
+function outage(setup: Setup, second: number): Promise<Took> {
+  return took(setup, STARTED, async (stage) => {
     // The first run has started to create the standby.
-    if (size.standby) await carryOut(stage, 'wait 30m');
-    const { clock } = stage;
-    const cutAt = Math.ceil(clock.now() / MINUTE_MS) * MINUTE_MS + second * 1000;
-    stage.later(cutAt - clock.now(), () => carryOut(stage, 'kill pve1'));
-    await carryOut(stage, `cron ${size.standby ? 3 : 5} ${CRON}`);
+    if (setup.standby !== undefined) await carryOut(stage, 'wait 30m');
+    const cutAt = cutPower(stage, second);
+    await carryOut(stage, `cron ${setup.standby === undefined ? 4 : 2} ${CRON}`);
     return cutAt;
   });
 }
 
 function drill(): Promise<Took> {
-  return took({ sizeMiB: GIB, standby: false }, / destroyed$/, async (stage) => {
+  return took({ sizeMiB: GIB }, / destroyed$/, async (stage) => {
     const begun = stage.clock.now();
     await carryOut(stage, 'run drill web');
     return begun;
@@ -80,25 +102,26 @@ export const outages: Bench = async ({ quick }) => {
       unit: 'ms',
     };
   };
-  const cuts = async (size: Size): Promise<Took[]> => {
+  const cuts = async (setup: Setup, play = outage): Promise<Took[]> => {
     const all: Took[] = [];
-    for (const second of quick ? [7] : MOMENTS) all.push(await outage(size, second));
+    for (const second of quick ? [7] : MOMENTS) all.push(await play(setup, second));
     return all;
   };
   return [
     measure(
-      'power cut: downtime with a restore of 1 GiB',
-      await cuts({ sizeMiB: GIB, standby: false }),
+      'power cut in the default setup (no plug, one confirmation): downtime with a restore of 1 GiB, without the operator’s response time',
+      await cuts({ sizeMiB: GIB, isManual: true }, confirmedOutage),
       150_000,
     ),
+    measure('power cut: downtime with a restore of 1 GiB', await cuts({ sizeMiB: GIB }), 150_000),
     measure(
-      'power cut: downtime with a standby (1 GiB or 100 GiB)',
+      'power cut: downtime with a standby of 1 or 100 GiB',
       [
-        ...(await cuts({ sizeMiB: GIB, standby: true })),
-        ...(await cuts({ sizeMiB: 100 * GIB, standby: true })),
+        ...(await cuts({ sizeMiB: GIB, standby: STANDBY })),
+        ...(await cuts({ sizeMiB: 100 * GIB, standby: STANDBY })),
       ],
       45_000,
     ),
-    measure('test restore (`drill`) of 1 GiB: duration', [await drill()], 60_000),
+    measure('test restore of 1 GiB (`drill`)', [await drill()], 60_000),
   ];
 };
