@@ -17,6 +17,23 @@ test('a guest that runs on its standby node needs no standby', async () => {
   assert.deepEqual([await old('pve2'), await old('pve1')], [true, false]);
 });
 
+test('a standby that cannot follow a five-minute job is reported, with a maxLag that ends the warning', async () => {
+  const behind = async (more: string) => {
+    const { diagnosis } = await visit((p) => {
+      entry(p, 'ct1', `standby: { node: pve2, maxDailyWrites: 1GiB${more} }`);
+      jobOf(p, 101, { schedule: '*/5' });
+    });
+    return diagnosis.findings.find(({ id }) => id === 'standby-behind');
+  };
+  const { text = '', fix = '' } = (await behind('')) ?? {};
+  assert.match(
+    text,
+    /about 0% of the time: backups run every 5 min, but standby.maxDailyWrites allows a refresh/,
+  );
+  const [, lag] = /set standby\.maxLag: (\d+m) /.exec(fix ?? '') ?? assert.fail(String(fix));
+  assert.equal(await behind(`, maxLag: ${lag}`), undefined);
+});
+
 /** The commands that doctor suggests to change the exclusions of the nightly job. */
 const jobLines = async (excluded?: number): Promise<readonly string[]> => {
   const { diagnosis } = await visit((p) => {

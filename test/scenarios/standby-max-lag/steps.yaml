@@ -3,6 +3,7 @@
 - run standby
 - run audit
 - expect said /web. the standby is 21 min behind the newest backup, and would be started/
+- expect said /21 min +1 h 30 min/
 - kill pve1
 - cron --for 55s --every 10s
 - expect running web on pve3
