@@ -127,7 +127,7 @@ const sentences: readonly Sentence[] = [
   { pattern: /^destroy (\d+) by hand$/, act: destroy },
   {
     pattern: /^unlock (\d+) by hand$/,
-    act: (s, vmid) => s.run(s.lab.unlockByHand(Number(vmid))),
+    act: (s, vmid) => s.run(s.labs.withGuest(vmid ?? '').lab.unlockByHand(Number(vmid))),
     shown: true,
   },
   { pattern: /^crash (\d+(?:@\S+)?)$/, act: crash },
