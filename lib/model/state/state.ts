@@ -248,10 +248,10 @@ export const State = z.object({
   lastSeenOnline: z.record(z.string(), z.number()),
   /** By `cluster/node`: the replicas of the node's guests, and when they were last read. */
   replicas: z.record(z.string(), z.object({ readAt: z.number(), found: z.array(Replica) })).optional(),
-  /** By `cluster/storage` of a frequent backup job: when its used space last changed (stalled-storages.ts). */
-  storageWrites: z
-    .record(z.string(), z.object({ used: z.number(), at: z.number(), isChecked: z.boolean().optional() }))
-    .optional(),
+  /** By `cluster/storage`: the interval of the frequent backup job that writes there, as of the last daily check. */
+  frequentJobs: z.record(z.string(), z.number()).optional(),
+  /** When a run last listed the backups of those jobs. */
+  backupsListedAt: z.number().optional(),
   /** By canary: when its UPS last reported that it is on battery. */
   batteries: z.record(z.string(), z.number()).optional(),
   /**

@@ -3,7 +3,7 @@
 - cron
 - wait 11m
 - cron
-- expect no reads of /content/
+- expect no reads of /extractconfig/
 - run audit
 - expect said /longest measured gap between recent backups. 5 min/
 - server pbs-frequent read-only

@@ -1,12 +1,8 @@
 /** Runs the `doctor` checks once a day during check-and-failover, to report lost protection before it is needed. */
-import { isDeepStrictEqual } from 'node:util';
 import { isQuietRun, type RunResult } from '../../../act/check-and-failover.ts';
 import { recheckTime } from '../../../decide/nodes/recheck-after-return.ts';
-import {
-  frequentJobStorages,
-  nextStorageWrites,
-  withStallsChecked,
-} from '../decide/backups/stalled-storages.ts';
+import { frequentJobIntervals } from '../decide/backups/backup-gaps.ts';
+import { hasLateBackups, watchedStorages } from '../observe/late-backups.ts';
 import { earlyWarnings } from '../decide/early-warnings.ts';
 import { withoutSuspensions } from '../decide/predictions/consequences.ts';
 import { messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
@@ -17,6 +13,8 @@ import { reportTrialWeek } from './trial-week.ts';
 const DAY_MS = 86_400_000;
 /** The delay before a daily check is repeated if it could not run, or has found a problem. */
 const RETRY_MS = 3_600_000;
+/** How often the backups of frequent jobs are listed. */
+const LIST_MS = 15 * 60_000;
 
 /**
  * Returns the state, with new findings if a check was due. The first check runs a day after the first run, which
@@ -31,20 +29,11 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
   const hasFindings =
     (ahead?.found.length ?? 0) > 0 || Object.values(ahead?.ifNodeDies ?? {}).includes('blocked');
   const recheckAt = recheckTime(result.state, now);
-  const known = result.state.storageWrites ?? {};
-  const writes = nextStorageWrites(known, Object.keys(known), result.observation, now);
-  const checked = withStallsChecked(writes, now);
-  const isDue =
-    ahead !== null &&
-    (!isDeepStrictEqual(writes, checked) ||
-      Math.abs(now - ahead.at) >= (hasFindings ? RETRY_MS : DAY_MS) ||
-      now >= (recheckAt ?? Infinity));
   // A broken inventory has already been reported.
-  const checksNow = isDue && inventory.standIn === undefined && isQuietRun(result);
-  const storageWrites = checksNow ? checked : writes;
-  if (!isDeepStrictEqual(storageWrites, known))
-    await state.update((s) => void (s.storageWrites = storageWrites));
-  if (!checksNow) return result.state;
+  if (ahead === null || inventory.standIn !== undefined || !isQuietRun(result)) return result.state;
+  const isDue =
+    Math.abs(now - ahead.at) >= (hasFindings ? RETRY_MS : DAY_MS) || now >= (recheckAt ?? Infinity);
+  if (!isDue && !(await hasFrequentJobStopped(session, result))) return result.state;
   try {
     const input = { inventory, stateDir: state.dir, cluster: undefined, only: undefined };
     const { facts, diagnosis } = await runDiagnosis(input, invocation);
@@ -70,10 +59,10 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
         .filter(({ event }) => event === 'node-dies')
         .map(({ container, outcome }) => [container, outcome]),
     );
-    const watched = nextStorageWrites(checked, frequentJobStorages(facts), facts.observation, now);
+    const frequentJobs = frequentJobIntervals(facts);
     const after = await state.update((s) => {
       s.ahead = { at: now, found, ifNodeDies };
-      if (!isDeepStrictEqual(watched, checked)) s.storageWrites = watched;
+      s.frequentJobs = Object.keys(frequentJobs).length === 0 ? undefined : frequentJobs;
     });
     return await reportTrialWeek(session, after);
   } catch (error) {
@@ -91,4 +80,14 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
         : { found: ahead.found, at: ahead.found.length > 0 ? now : now - DAY_MS + RETRY_MS };
     return state.update((s) => void (s.ahead = retry));
   }
+}
+
+/** A late backup brings the check forward, which then measures the gaps. So does a failed listing, once an hour. */
+async function hasFrequentJobStopped(session: Session, { state, observation }: RunResult): Promise<boolean> {
+  const now = session.runtime.clock.now();
+  const watched = watchedStorages({ inventory: session.inventory, state });
+  if (watched.length === 0 || Math.abs(now - (state.backupsListedAt ?? 0)) < LIST_MS) return false;
+  await session.state.update((s) => void (s.backupsListedAt = now));
+  const late = await Promise.all(watched.map((each) => hasLateBackups(session, observation, each)));
+  return late.includes(true) || (late.includes(null) && Math.abs(now - (state.ahead?.at ?? now)) >= RETRY_MS);
 }

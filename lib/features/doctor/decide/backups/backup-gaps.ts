@@ -2,7 +2,7 @@
 import { createdAtByHostClock } from '../../../../decide/backups/clocks.ts';
 import { isFrequentStorage } from '../../../../model/cluster/frequent-storage.ts';
 import { apiResponds } from '../../../../model/cluster/node-online.ts';
-import type { BackupJob } from '../../../../model/cluster/storage.ts';
+import type { BackupJob, BackupView } from '../../../../model/cluster/storage.ts';
 import type { Copy } from '../../../../model/decision.ts';
 import { groupBy } from '../../../../util/lists.ts';
 import { listed } from '../../../../util/text.ts';
@@ -18,6 +18,34 @@ const DAY_MS = 24 * HOUR_MS;
 const MAX_MEASURED_BACKUPS = 12;
 /** The time that a backup may take before it is listed as complete. */
 const RUN_MS = 5 * 60_000;
+
+function lateAfterMs(everyMs: number): number {
+  return 2 * everyMs + RUN_MS;
+}
+
+/** The interval of each enabled frequent job, by its `cluster/storage`. */
+export function frequentJobIntervals({ clusters }: DoctorFacts): Record<string, number> {
+  return Object.fromEntries(
+    Object.entries(clusters).flatMap(([cluster, { jobs }]) =>
+      (jobs ?? [])
+        .filter((job) => job.enabled && isFrequentJob(job))
+        .map((job) => [`${cluster}/${job.storage ?? ''}`, jobIntervalMs(job)]),
+    ),
+  );
+}
+
+/**
+ * Whether a guest's newest backup has become late within the last hour. After that, either a check has reported it, or
+ * the job is not meant to include the guest.
+ */
+export function hasJustFallenBehind(
+  backups: readonly BackupView[],
+  { vmid, everyMs, now }: { readonly vmid: number; readonly everyMs: number; readonly now: number },
+): boolean {
+  const times = backups.filter((b) => b.vmid === vmid && b.unfinished === null).map(createdAtByHostClock);
+  const lateMs = now - Math.max(...times) - lateAfterMs(everyMs);
+  return lateMs > 0 && lateMs <= HOUR_MS;
+}
 
 export interface BackupGaps {
   /** The most frequent job of the guest. */
@@ -83,7 +111,7 @@ export function checkBackupGaps({ inventory, facts, clusters }: DoctorContext): 
       const { job, gapsMs, ageMs } = measured;
       const everyMs = jobIntervalMs(job);
       const usualMs = gapsMs.length < 3 ? 0 : (gapsMs[Math.floor((gapsMs.length - 1) / 2)] ?? 0);
-      const isLate = everyMs <= HOUR_MS && (ageMs > 2 * everyMs + RUN_MS || usualMs > 2.5 * everyMs);
+      const isLate = everyMs <= HOUR_MS && (ageMs > lateAfterMs(everyMs) || usualMs > 2.5 * everyMs);
       return isLate ? [{ name: guest.name, at, job, gapMs: Math.max(ageMs, usualMs) }] : [];
     });
   return [...groupBy(late, ({ job }) => job)].flatMap(([job, guests]) => {
