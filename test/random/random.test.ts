@@ -6,10 +6,12 @@
  */
 import { randomSteps } from './acts.ts';
 import { tellStories } from './stories.ts';
+import { randomWorldWithJob } from './worlds.ts';
 
 tellStories({
   file: import.meta.url,
   title: 'in a cluster, no invariant is violated and no guest is lost',
+  worlds: randomWorldWithJob,
   steps: randomSteps,
   fixed: { seeds: [1, 2], runs: 2 },
   variable: 'RANDOM',

@@ -61,6 +61,8 @@ interface Draw {
   readonly drill: 'answers' | 'starts' | null;
   /** The virtual machines among the guests; null: this one is a container. */
   readonly machines: readonly (Machine | null)[];
+  /** A job backs up the originals, or all guests, to a backup server every five minutes. */
+  readonly frequent?: 'originals' | 'all' | null;
 }
 
 /** The state of its guest agent, and whether its system obeys the power button. */
@@ -69,7 +71,7 @@ interface Machine {
   readonly ignoresPowerButton: boolean;
 }
 
-const draw: fc.Arbitrary<Draw> = fc.record({
+const draws: { [Key in Exclude<keyof Draw, 'frequent'>]: fc.Arbitrary<Draw[Key]> } = {
   nodes: fc.constantFrom(3, 3, 3, 4, 2),
   homes: fc.array(fc.nat(3), { minLength: 1, maxLength: NAMES.length }),
   onboot: fc.boolean(),
@@ -104,10 +106,15 @@ const draw: fc.Arbitrary<Draw> = fc.record({
     ),
     { minLength: NAMES.length, maxLength: NAMES.length },
   ),
-});
+};
 
 /** The inventory accepts no risk, so two copies never run, whatever happens. */
-export const randomWorld: fc.Arbitrary<RandomWorld> = draw.map(build);
+export const randomWorld: fc.Arbitrary<RandomWorld> = fc.record(draws).map(build);
+
+/** The same worlds, two thirds of them with a five-minute job. */
+export const randomWorldWithJob: fc.Arbitrary<RandomWorld> = fc
+  .record({ ...draws, frequent: fc.constantFrom(null, 'originals', 'all') })
+  .map(build);
 
 function build(drawn: Draw): RandomWorld {
   const nodes = NODES.slice(0, drawn.nodes);
@@ -127,7 +134,7 @@ function build(drawn: Draw): RandomWorld {
     nodes: nodes.map((name) => ({ name, memoryMiB: 8192 })),
     storages: [
       { id: 'local', content: ['rootdir', 'images'], sizeMiB: drawn.storageMiB },
-      { id: 'nas', content: ['backup'], shared: true },
+      { id: 'nas', type: drawn.frequent == null ? 'dir' : 'pbs', content: ['backup'], shared: true },
     ],
     containers: guests.flatMap(({ guest, machine }) => (machine === null ? [guest] : [])),
     vms: guests.flatMap(({ guest, machine }) =>
@@ -140,6 +147,7 @@ function build(drawn: Draw): RandomWorld {
         truncated: drawn.truncated && index === 0,
       })),
     ),
+    ...frequentJob(drawn, containers),
     drills: true,
     rights: ['Sys.Audit', ...(drawn.guardRight ? ['Sys.Console'] : [])],
   });
@@ -158,6 +166,17 @@ function build(drawn: Draw): RandomWorld {
     containers,
     prepared: [...(isTried ? nodes.flatMap(tries) : []), ...(hasStandbys(drawn) ? ['wait 1m'] : [])],
   };
+}
+
+function frequentJob({ frequent }: Draw, containers: readonly RandomContainer[]): Record<string, unknown> {
+  if (frequent == null) return {};
+  const job = {
+    id: 'frequent',
+    schedule: '*/5',
+    prune: { 'keep-last': 3, 'keep-hourly': 2 },
+    ...(frequent === 'all' ? {} : { vmids: containers.map(({ vmid }) => vmid) }),
+  };
+  return { jobs: [job], scheduler: true };
 }
 
 function hasStandbys({ standby, identity }: Draw): boolean {
