@@ -15,6 +15,15 @@ export function inventoryDigest(
   return createHash('sha256').update(text).digest('hex');
 }
 
+/** What the nodes of a mutual pair compare. It includes the notification targets, but each may have its own heartbeat. */
+export function sharedDigest({ digest, notify, dir }: Pick<Inventory, 'digest' | 'notify' | 'dir'>): string {
+  return createHash('sha256')
+    .update(digest)
+    .update(canonicalJson(notify, dir + sep))
+    .digest('hex')
+    .slice(0, 12);
+}
+
 function withoutLocations(table: Readonly<Record<string, object>>): Record<string, object> {
   return Object.fromEntries(
     Object.entries(table).map(([name, entry]) => [name, { ...entry, file: undefined, line: undefined }]),

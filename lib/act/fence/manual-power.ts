@@ -274,7 +274,8 @@ async function waitUntilOffline(
           `the ${name} fence device reports power off, but the other node does not confirm that ${node} is down: ${report.detail}`,
           { hint: 'check whether that plug powers the other node or a network switch' },
         );
-      if (other === undefined && report === undefined)
+      // In a mutual pair, this host is the other node.
+      if (other === undefined && report === undefined && ownNode(context.inventory) === null)
         return views.length === 1
           ? ''
           : '; no other node of the cluster responds either, so this may be the wrong plug';

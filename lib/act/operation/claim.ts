@@ -6,12 +6,7 @@ import { copiesOf } from '../../decide/copies/find-copies.ts';
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import {
-  parseInstanceNote,
-  shortDigest,
-  withInstanceNote,
-  type InstanceNote,
-} from '../../model/copies/instance-note.ts';
+import { parseInstanceNote, withInstanceNote, type InstanceNote } from '../../model/copies/instance-note.ts';
 import type { Copy, FailoverAction } from '../../model/decision.ts';
 import { ownNode } from '../../model/inventory/mutual.ts';
 import { isConfigChanged } from '../../pve/http/failure.ts';
@@ -20,6 +15,7 @@ import type { ActContext } from './context.ts';
 import { observeGuestFresh } from './observe-fresh.ts';
 import { setConfig, type WriteContext } from './read-back.ts';
 import { quorateApi, type OperationContext, type Step } from './steps.ts';
+import { sharedDigest } from '../../inventory/digest.ts';
 
 const MAX_WRITES = 3;
 
@@ -32,7 +28,7 @@ export function ownNote(
   operation: string | undefined,
 ): InstanceNote | null {
   return ownNode(inventory)?.cluster === cluster
-    ? { cluster, inventory: shortDigest(inventory.digest), at: Math.round(runtime.clock.now()), operation }
+    ? { cluster, inventory: sharedDigest(inventory), at: Math.round(runtime.clock.now()), operation }
     : null;
 }
 

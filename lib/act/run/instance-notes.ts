@@ -5,12 +5,12 @@ import { instanceNoteOf, RENEW_IDLE_MS, RENEW_MS } from '../../decide/instances.
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
-import { shortDigest } from '../../model/copies/instance-note.ts';
 import { ownNode } from '../../model/inventory/mutual.ts';
 import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { writeOwnNote } from '../operation/claim.ts';
 import type { ActContext } from '../operation/context.ts';
 import { busyGuests } from '../operation/running.ts';
+import { sharedDigest } from '../../inventory/digest.ts';
 
 /** This also releases the claims of operations that were killed at their end, or whose journals are lost. */
 export async function renewInstanceNotes(context: ActContext, observation: Observation): Promise<void> {
@@ -29,8 +29,7 @@ export async function renewInstanceNotes(context: ActContext, observation: Obser
       if (copy !== copies.current && claim === undefined) continue;
       const intervalMs = claim !== undefined || verdict.kind === 'unhealthy' ? RENEW_MS : RENEW_IDLE_MS;
       const isCurrent =
-        note?.inventory === shortDigest(inventory.digest) &&
-        Math.abs(runtime.clock.now() - note.at) < intervalMs;
+        note?.inventory === sharedDigest(inventory) && Math.abs(runtime.clock.now() - note.at) < intervalMs;
       try {
         if (!isCurrent || unlessEnded(claim) !== claim) await writeOwnNote(context, copy, unlessEnded);
       } catch (error) {

@@ -9,7 +9,7 @@ export const INSTANCE_PREFIX = 'proxwarden-instance:';
 
 const InstanceNote = z.object({
   cluster: z.string(),
-  /** The start of the digest of the instance's inventory. */
+  /** The `sharedDigest` of the instance's inventory. */
   inventory: z.string(),
   /** When the instance last wrote the line, epoch ms. */
   at: z.coerce.number().int(),
@@ -17,10 +17,6 @@ const InstanceNote = z.object({
   operation: z.string().optional(),
 });
 export type InstanceNote = z.infer<typeof InstanceNote>;
-
-export function shortDigest(digest: string): string {
-  return digest.slice(0, 12);
-}
 
 /** The line in the notes of a guest in that cluster; null: there is none, or it was written elsewhere. */
 export function parseInstanceNote(description: string, cluster: string): InstanceNote | null {

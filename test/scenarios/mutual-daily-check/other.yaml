@@ -5,12 +5,7 @@ nodes: { pve1: { fence: [manual] } }
 notify:
   to:
     - email:
-        {
-          server: 'smtp://10.0.0.25:25',
-          plaintext: true,
-          from: proxwarden@example.org,
-          to: admin@example.org,
-        }
+        { server: 'smtp://10.0.0.25:25', plaintext: true, from: proxwarden@example.org, to: anna@example.org }
 pair: { nodes: [pve1, pve2], mutual: true }
 defaults:
   nodes: [pve2/pve2, pve1]
@@ -28,4 +23,4 @@ defaults:
   backup: { storage: [pbs1, pbs2] }
   failover: { auto: true, autostart: proxwarden, restoreStorage: local }
 guests:
-  db: { vmid: 102, priority: 1, checks: [tcp: '10.0.0.102:5432'] }
+  db: { vmid: 102, checks: [tcp: '10.0.0.102:5432'] }

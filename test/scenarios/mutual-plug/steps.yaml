@@ -36,3 +36,8 @@
 - run cleanup web --now --yes web
 - expect copies web 1
 - expect 0 protected backups
+- expect finding fence-untried
+- run fence off pve2 --yes pve2
+- run fence on pve2 --yes pve2
+- wait 1m
+- expect no finding fence-untried

@@ -1,6 +1,5 @@
 /** Checks the other instance of a mutual pair, by the lines that it keeps in the notes of its guests. Pure. */
 import { instanceNoteOf, RENEW_IDLE_MS, whyNoInstance } from '../../../../decide/instances.ts';
-import { shortDigest } from '../../../../model/copies/instance-note.ts';
 import type { Target } from '../../../../model/inventory/inventory.ts';
 import { memberName, ownNode, peerOf } from '../../../../model/inventory/mutual.ts';
 import { hostIn } from '../../../../util/url.ts';
@@ -8,6 +7,9 @@ import { formatAgo } from '../../../../util/units.ts';
 import { finding, type DoctorContext, type GuestContext } from '../context.ts';
 import type { DoctorFinding, Subject } from '../facts.ts';
 import type { NotVerified } from '../not-verified.ts';
+import { sharedDigest } from '../../../../inventory/digest.ts';
+import { unverifiedFences } from '../../../../decide/nodes/verified-fences.ts';
+import { fencesOf } from '../../../../model/cluster/node-key.ts';
 
 /** A guest may be locked by its backup when its line is due. */
 const SILENT_MS = RENEW_IDLE_MS + 2 * 3_600_000;
@@ -33,7 +35,9 @@ export function checkInstances(context: DoctorContext): DoctorFinding[] {
         const text = 'the node is in a cluster, so it cannot be in a pair';
         return [finding('pair-unready', subject, text, 'remove pair from the inventory')];
       }
-      return member.cluster === ownNode(inventory)?.cluster ? [] : checkOther(context, member, subject);
+      return member.cluster === ownNode(inventory)?.cluster
+        ? []
+        : [...checkOther(context, member, subject), ...checkPlug(context, member, subject)];
     }),
   ];
 }
@@ -51,19 +55,37 @@ function checkOther(context: DoctorContext, other: Target, about: Subject): Doct
     const text = `ProxWarden on ${name} ${when}; without it, guests there are not restarted or started after a boot, and nothing reports a failure of the other node`;
     return [finding('instance-silent', about, text, `run \`proxwarden install\` on ${name}`)];
   }
-  if (newest.inventory === shortDigest(inventory.digest)) return [];
+  if (newest.inventory === sharedDigest(inventory)) return [];
   const address = hostIn(inventory.clusters[other.cluster]?.endpoints[0] ?? '');
   return [
     finding(
       'inventory-differs',
       about,
-      `ProxWarden on ${name} uses another inventory, so the two may disagree about a guest`,
+      `ProxWarden on ${name} uses another inventory or version, so the two may disagree about a guest`,
       'if the one on this machine is right, copy it; the warning ends with the next run there:',
       [
         `scp -rp ${inventory.dir}/. root@${address.includes(':') ? `[${address}]` : address}:${inventory.dir}`,
       ],
     ),
   ];
+}
+
+/** Only the instance that would use a plug can test it. If the plugs are swapped, that instance powers itself off. */
+function checkPlug({ inventory, facts }: DoctorContext, other: Target, about: Subject): DoctorFinding[] {
+  const place = `${other.cluster}/${other.node}`;
+  if (
+    ownNode(inventory) === null ||
+    unverifiedFences(facts.state, place, fencesOf(inventory, other)).length === 0
+  )
+    return [];
+  const untried = finding(
+    'fence-untried',
+    about,
+    `the fence device of ${other.node} has never been tested, and might power off the wrong machine`,
+    'shut down the guests of that node, then power it off and on from here:',
+    ['off', 'on'].map((action) => `proxwarden fence ${action} ${place} --yes ${other.node}`),
+  );
+  return [{ ...untried, level: 'note' }];
 }
 
 /** The failover of a guest is up to the other node, whose state this host cannot read. */
