@@ -129,6 +129,16 @@ for (const [layer, order] of Object.entries(FOLDERS))
     );
   });
 
+test('outside the lab, no imports form a cycle', () => {
+  let rest = IMPORTS.filter(({ from }) => partOf(from) !== 'lab');
+  for (let before = Infinity; rest.length < before;) {
+    before = rest.length;
+    const [importing, imported] = [new Set(rest.map(({ from }) => from)), new Set(rest.map(({ to }) => to))];
+    rest = rest.filter(({ from, to }) => importing.has(to) && imported.has(from));
+  }
+  assert.deepEqual(rest, [], 'move the shared type to a separate file');
+});
+
 test('the simulator imports only the utilities and the files that it shares', () => {
   assertNoImport(({ from, to }) => {
     if (partOf(from) !== 'lab') return false;

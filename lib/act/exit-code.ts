@@ -2,7 +2,8 @@
 import { isStalePause } from '../decide/suspensions.ts';
 import { EXIT, type ExitCode } from '../util/errors.ts';
 import type { Decision } from '../model/decision.ts';
-import { SYSTEM_AUTHOR, type State } from '../model/state/state.ts';
+import { SYSTEM_AUTHOR } from '../model/state/empty-state.ts';
+import type { State } from '../model/state/state.ts';
 import type { RunResult } from './check-and-failover.ts';
 
 /** The exit code of a run: the worst of its results. */

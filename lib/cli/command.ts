@@ -5,25 +5,7 @@ import type { Runtime } from '../model/runtime.ts';
 import { printDryRun } from './terminal/print.ts';
 import type { Prompter } from './terminal/prompt.ts';
 import { shellWord } from '../util/text.ts';
-
-/** Where results and progress go. It is injected, so that scenarios can run commands in one process. */
-export interface Io {
-  /** The result: tables, JSON. */
-  out(text: string): void;
-  /** Progress, warnings, errors: one line. */
-  err(text: string): void;
-  /** Sends a command to the runner of GitHub Actions, unchanged; undefined elsewhere. */
-  readonly workflow?: ((line: string) => void) | undefined;
-  readonly tty: boolean;
-  /** The terminal's current width; it may be resized. */
-  readonly columns: number;
-  /** The terminal does not support UTF-8. */
-  readonly ascii?: boolean | undefined;
-  /** `--json`: warnings and errors are machine-readable too. */
-  readonly json?: boolean | undefined;
-  /** Also shows what went as expected: passed preconditions and checks, and operation ids. */
-  readonly verbose?: boolean | undefined;
-}
+import type { Io } from './terminal/io.ts';
 
 export interface Invocation {
   readonly runtime: Runtime;

@@ -15,14 +15,9 @@ import {
   problemAnnotations,
   escapeWorkflowCommands,
 } from '../tell/progress/github-actions.ts';
-import { oneLine, printable } from '../util/text.ts';
-import {
-  commandLineOf,
-  type CommandHelp,
-  type Invocation,
-  type Io,
-  type RegisteredCommand,
-} from './command.ts';
+import { oneLine, printable, plainText } from '../util/text.ts';
+import { commandLineOf, type CommandHelp, type Invocation, type RegisteredCommand } from './command.ts';
+import type { Io } from './terminal/io.ts';
 import { formatHelp } from './arguments/help.ts';
 import { completions } from './arguments/completion.ts';
 import { shortHelp, fullHelp, type CommandGroup } from './arguments/overview.ts';
@@ -30,7 +25,6 @@ import { toCommandFailure, printErr, printFailure } from './terminal/print.ts';
 import { suggestFlag, toUsageError, UnknownFlagError, UsageError } from './arguments/usage-errors.ts';
 import { closestMatch, InventoryError } from '../inventory/problems.ts';
 import type { Inventory } from '../model/inventory/inventory.ts';
-import { plainText } from '../util/text.ts';
 
 /** The bundler fills this in; sources that Node runs directly have none. */
 declare const PROXWARDEN_VERSION: string | undefined;

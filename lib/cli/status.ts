@@ -10,7 +10,7 @@ import { countLifetimeMs } from '../decide/health/poll-rate.ts';
 import { EXIT, type ExitCode } from '../util/errors.ts';
 import type { InventoryError } from '../inventory/problems.ts';
 import type { Inventory } from '../model/inventory/inventory.ts';
-import { SYSTEM_AUTHOR } from '../model/state/state.ts';
+import { SYSTEM_AUTHOR } from '../model/state/empty-state.ts';
 import { readDrillResults } from '../state/drill-results.ts';
 import { readStandbys } from '../state/standbys.ts';
 import { lastPollAt } from '../state/last-poll.ts';

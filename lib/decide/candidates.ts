@@ -16,7 +16,7 @@ import { fail } from './gate.ts';
 import { backupInStandby } from './standby/choose.ts';
 import { isLagAccepted, standbyLagMs } from './standby/lag.ts';
 import { originOf, planBridges } from './target/bridges.ts';
-import type { PlacementInput } from './target/placement.ts';
+import type { PlacementInput } from './target/placement-input.ts';
 
 /** A decided move, as messages name its parts. */
 interface MoveText {

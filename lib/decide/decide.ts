@@ -5,7 +5,8 @@
 import type { ProtectedGuest, Inventory, Target } from '../model/inventory/inventory.ts';
 import { once } from '../util/once.ts';
 import { failureCount } from '../util/text.ts';
-import { emptyGuestState, type State } from '../model/state/state.ts';
+import { emptyGuestState } from '../model/state/empty-state.ts';
+import type { State } from '../model/state/state.ts';
 import { startAfterBootReason, startAfterLostConfigReason } from './health/after-boot.ts';
 import { fenceMaintenanceGate, maintenanceGate } from './suspensions.ts';
 import { safetyGates } from './gates.ts';

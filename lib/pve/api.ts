@@ -3,11 +3,10 @@
  * client.ts implements it.
  */
 import type { NodeHardware } from '../model/cluster/node-hardware.ts';
-import type { GuestKind } from '../model/cluster/guest-kind.ts';
 import type { Accounts } from './resources/accounts.ts';
 import type { GuestAgent } from './resources/agent.ts';
 import type { Inspection } from './resources/inspect.ts';
-import type { GuestConfig } from './replies/parse.ts';
+import type { GuestConfig } from './replies/raw-config.ts';
 import type { Survey } from './resources/survey.ts';
 import type { EndpointView, GuestDetail, GuestView, PowerTask } from '../model/cluster/observation.ts';
 import type { HaEntry, HaGroup, HaRule, LrmStatus } from '../model/cluster/ha.ts';
@@ -15,6 +14,8 @@ import type { BackupView, StorageView, StorageStatus, Volume } from '../model/cl
 import type { Bridge } from '../model/cluster/guest-config.ts';
 import type { CallOptions } from './http/transport.ts';
 import type { WitnessReport } from '../model/cluster/pair.ts';
+import type { VzdumpRequest, ConfigChanges, RestoreRequest, NewVm } from './requests.ts';
+import type { TaskListEntry } from './replies/guest.ts';
 
 export interface TaskStatus {
   readonly upid: string;
@@ -24,59 +25,12 @@ export interface TaskStatus {
   readonly exitstatus: string | null;
 }
 
-export interface TaskListEntry {
-  readonly upid: string;
-  readonly node: string;
-  readonly type: string;
-  readonly id: string;
-  readonly user: string;
-  /** Epoch ms. */
-  readonly startedAt: number;
-  readonly endedAt: number | null;
-  /** null while running. */
-  readonly exitstatus: string | null;
-  /** The task was requested by the token (or user) that reads the list. */
-  readonly ours: boolean;
-}
-
 export interface NodeResource {
   readonly name: string;
   readonly status: string;
   readonly memTotal: number | null;
   readonly memUsed: number | null;
   readonly uptimeSeconds: number | null;
-}
-
-/** A restore. It always has `onboot=0`, and never `start` or `unique`. */
-export interface RestoreRequest {
-  readonly vmid: number;
-  readonly type?: GuestKind | undefined;
-  readonly volid: string;
-  /** The storage for all disks, unless `mounts` is given. Undefined: a VM's disks go where the archive had them. */
-  readonly storage: string | undefined;
-  readonly description: string;
-  /** null: the archive's tags. */
-  readonly tags: readonly string[] | null;
-  /** All mount points with their values, to replace the archive's; null: the archive's are used. */
-  readonly mounts: Readonly<Record<string, string>> | null;
-  /**
-   * Replaces the stopped container that has the vmid, and destroys it first (docs/dev/proxmox.md, “Restore over a
-   * container”). Default: no.
-   */
-  readonly force?: boolean;
-  /** All NICs, `net0` and so on, to replace the archive's. */
-  readonly nets?: Readonly<Record<string, string>>;
-  /** Devices that replace those of a VM, such as `usb0: spice` (a SPICE port) in place of a host USB device. */
-  readonly devices?: Readonly<Record<string, string>>;
-  /** The pool that the copy is created in. */
-  readonly pool?: string;
-}
-
-/** A new virtual machine, which has one empty disk. */
-export interface NewVm extends Required<Pick<RestoreRequest, 'vmid' | 'description' | 'nets' | 'pool'>> {
-  readonly storage: string;
-  readonly name: string;
-  readonly diskMiB: number;
 }
 
 /**
@@ -235,24 +189,7 @@ export interface PveApi extends PveReads {
   deleteBackup(node: string, volid: string, options?: CallOptions): Promise<string | null>;
 
   /** Creates a backup. This and the following methods return the UPID. */
-  vzdump(
-    node: string,
-    request: {
-      vmid: number;
-      storage: string;
-      mode: 'snapshot' | 'suspend' | 'stop';
-      notes: string;
-      /** Lets PVE prune afterwards by the storage's own retention. Default false. */
-      prune?: boolean;
-      /** How long to wait for another backup on the node. Default: three hours. */
-      lockWaitMinutes?: number | undefined;
-      /** Protects the backup from pruning and deletion. Default false. */
-      protect?: boolean;
-      /** Overrides a node's default of metadata mode, which misses changes that keep a file's size and time. */
-      readAll?: boolean;
-    },
-    options?: CallOptions,
-  ): Promise<string>;
+  vzdump(node: string, request: VzdumpRequest, options?: CallOptions): Promise<string>;
   restore(node: string, request: RestoreRequest, options?: CallOptions): Promise<string>;
   createVm(node: string, request: NewVm, options?: CallOptions): Promise<string>;
   start(node: string, vmid: number, options?: CallOptions): Promise<string>;
@@ -268,24 +205,7 @@ export interface PveApi extends PveReads {
   ): Promise<string>;
   destroy(node: string, vmid: number, options?: CallOptions): Promise<string>;
   /** Changes the config in a single write. With `digest`, the write is refused if the config has changed since. */
-  setConfig(
-    node: string,
-    vmid: number,
-    changes: {
-      onboot?: boolean;
-      protection?: boolean;
-      tags?: string[];
-      description?: string;
-      /** The NICs to write, `net0` and so on. */
-      nets?: Readonly<Record<string, string>>;
-      /** Drives of a virtual machine, `ide2: none,media=cdrom`. Needs VM.Config.CDROM. */
-      drives?: Readonly<Record<string, string>>;
-      /** Keys of a VM's devices to delete. Needs VM.Config.HWType, and Mapping.Use on their mappings. */
-      deleteDevices?: readonly string[];
-      digest?: string;
-    },
-    options?: CallOptions,
-  ): Promise<void>;
+  setConfig(node: string, vmid: number, changes: ConfigChanges, options?: CallOptions): Promise<void>;
 
   /**
    * Reboots or shuts down an online node, guests first, starting some seconds later. Needs Sys.PowerMgmt on the node.

@@ -5,7 +5,7 @@
 import { guestLabel, type GuestRef } from '../model/cluster/guest-kind.ts';
 import { storageOf } from '../model/cluster/volid.ts';
 import { PveError } from '../util/errors.ts';
-import type { NewVm, PveApi, RestoreRequest } from './api.ts';
+import type { ConfigChanges, NewVm, RestoreRequest, VzdumpRequest } from './requests.ts';
 import type { Call } from './http/transport.ts';
 
 /**
@@ -33,13 +33,11 @@ export function guestPath(
 /** PVE's limits for what it stores as text. */
 const NOTES_MAX = 1024;
 
-type Request<M extends 'vzdump'> = Parameters<PveApi[M]>[1];
-
 /**
  * The backup call. It disables pruning (`remove=0`) unless `prune` is set, since ProxWarden decides which backups may
  * be deleted. If the storage has reached its retention limit, PVE refuses `remove=0`: see lib/act/backup/vzdump.ts.
  */
-export function vzdumpCall(node: string, request: Request<'vzdump'> & GuestRef): Call {
+export function vzdumpCall(node: string, request: VzdumpRequest & GuestRef): Call {
   return {
     method: 'POST',
     path: path('nodes', node, 'vzdump'),
@@ -152,16 +150,7 @@ export function destroyCall(node: string, guest: GuestRef): Call {
 export function setConfigCall(
   node: string,
   guest: GuestRef,
-  {
-    onboot,
-    protection,
-    tags,
-    description,
-    nets,
-    drives,
-    deleteDevices = [],
-    digest,
-  }: Parameters<PveApi['setConfig']>[2],
+  { onboot, protection, tags, description, nets, drives, deleteDevices = [], digest }: ConfigChanges,
 ): Call {
   const deletedKeys = [
     ...(tags?.length === 0 ? ['tags'] : []),

@@ -7,8 +7,8 @@ import { rethrowUnlessRequestFailed } from '../util/errors.ts';
 import { MAX_CLOCK_SKEW_MS } from '../model/state/clock-skew.ts';
 import { isTask } from '../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../model/cluster/observation.ts';
-import type { PveReads, TaskListEntry } from './api.ts';
-import { isSuccessStatus } from './replies/guest.ts';
+import type { PveReads } from './api.ts';
+import { type TaskListEntry, isSuccessStatus } from './replies/guest.ts';
 import type { GuestStatusReply } from './replies/schemas.ts';
 import type { CallOptions } from './http/transport.ts';
 

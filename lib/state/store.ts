@@ -9,7 +9,8 @@ import { DurableJson, errnoOf, fileFailure, deepFreeze, removeStaleTempFiles } f
 import { openKinds } from './kinds.ts';
 import { withLock } from './lock/lock.ts';
 import { assertQuorum } from './directory/members.ts';
-import { emptyState, SYSTEM_AUTHOR, State } from '../model/state/state.ts';
+import { emptyState, SYSTEM_AUTHOR } from '../model/state/empty-state.ts';
+import { State } from '../model/state/state.ts';
 import { becomeOwner } from './directory/owner.ts';
 import { assertSupportedFileSystem, assertOnClusterFs, stateLocation } from './directory/location.ts';
 import { createDirectory } from '../util/directory.ts';

@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { systemClock } from '../../lib/util/clock.ts';
 import { DurableJson } from '../../lib/state/durable.ts';
-import { emptyGuestState, emptyState, State } from '../../lib/model/state/state.ts';
+import { emptyGuestState, emptyState } from '../../lib/model/state/empty-state.ts';
+import { State } from '../../lib/model/state/state.ts';
 import { inTurn } from './child.ts';
 import { median, ms, type Bench } from './measure.ts';
 

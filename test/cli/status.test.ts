@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { systemClock } from '../../lib/util/clock.ts';
 import { writeObservation } from '../../lib/state/observation.ts';
-import { emptyGuestState } from '../../lib/model/state/state.ts';
+import { emptyGuestState } from '../../lib/model/state/empty-state.ts';
 import { openOperations } from '../../lib/state/operations.ts';
 import { openState } from '../../lib/state/store.ts';
 import { world } from '../decide/world.ts';

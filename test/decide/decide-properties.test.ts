@@ -5,7 +5,7 @@ import { decide } from '../../lib/decide/decide.ts';
 import { updateCounts } from '../../lib/decide/health/counts.ts';
 import type { Decision } from '../../lib/model/decision.ts';
 import { proofOf } from '../../lib/decide/proof/proof.ts';
-import { emptyGuestState } from '../../lib/model/state/state.ts';
+import { emptyGuestState } from '../../lib/model/state/empty-state.ts';
 import { deepFreeze, GIB, HOUR, MINUTE, NOW, probeOf } from './parts.ts';
 import { world, type World } from './world.ts';
 import { fc } from '../seeded.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { copiesOf } from '../../lib/decide/copies/find-copies.ts';
 import { nodesThatMissedFailover, findOutdatedEntries } from '../../lib/decide/copies/outdated-view.ts';
-import { emptyGuestState } from '../../lib/model/state/state.ts';
+import { emptyGuestState } from '../../lib/model/state/empty-state.ts';
 import { HOUR, copyOf, NOW } from './parts.ts';
 import { World } from './world.ts';
 

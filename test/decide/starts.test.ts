@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { startGraceLeftMs, updateStartHistory, usualStartMs } from '../../lib/decide/health/start-times.ts';
-import { emptyGuestState, type GuestState } from '../../lib/model/state/state.ts';
+import { emptyGuestState } from '../../lib/model/state/empty-state.ts';
+import type { GuestState } from '../../lib/model/state/state.ts';
 import { MINUTE, NOW } from './parts.ts';
 
 const PATIENT = { rebootGraceMs: 15 * MINUTE };

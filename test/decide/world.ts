@@ -12,7 +12,8 @@ import type { Decision, FailoverRequest } from '../../lib/model/decision.ts';
 import type { PendingCopy } from '../../lib/model/copies/pending-copy.ts';
 import type { ProtectedGuest, Inventory, Limits } from '../../lib/model/inventory/inventory.ts';
 import type { FenceConfig } from '../../lib/model/inventory/fence.ts';
-import { emptyGuestState, emptyState, type GuestState, type State } from '../../lib/model/state/state.ts';
+import { emptyGuestState, emptyState } from '../../lib/model/state/empty-state.ts';
+import type { GuestState, State } from '../../lib/model/state/state.ts';
 import { HTTP_FENCE, nodeOf, storagesOf } from './node-parts.ts';
 import {
   backupOf,

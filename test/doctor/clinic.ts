@@ -21,7 +21,8 @@ import { collectFacts, type ClusterAccess } from '../../lib/features/doctor/obse
 import { createPveClient } from '../../lib/pve/client.ts';
 import type { Runtime, ShellResult } from '../../lib/model/runtime.ts';
 import { fenceFingerprint } from '../../lib/decide/nodes/verified-fences.ts';
-import { emptyState, type State } from '../../lib/model/state/state.ts';
+import { emptyState } from '../../lib/model/state/empty-state.ts';
+import type { State } from '../../lib/model/state/state.ts';
 import type { StandbyRecord } from '../../lib/state/standbys.ts';
 import { probeLab, type Network } from '../scenarios/harness/prober.ts';
 import { PLUGS, StagedLab } from '../scenarios/harness/staged-lab.ts';

@@ -1,7 +1,6 @@
 import type { DrillResult } from '../../lib/model/copies/drill.ts';
-import type { Fault } from './plants.ts';
-import { container, entry, extra, fs, jobOf, node, rights, yaml } from './plants.ts';
-import { emptyGuestState } from '../../lib/model/state/state.ts';
+import { type Fault, container, entry, extra, fs, jobOf, node, rights, yaml } from './plants.ts';
+import { emptyGuestState } from '../../lib/model/state/empty-state.ts';
 import { standbyOf } from '../state/standby-parts.ts';
 
 const DAY_MS = 86_400_000;

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import type { FailureScenario } from '../../lib/features/doctor/decide/predictions/consequences.ts';
+import type { FailureScenario } from '../../lib/features/doctor/decide/predictions/consequence.ts';
 import { simulateNodeFailure } from '../../lib/features/doctor/decide/predictions/simulate.ts';
 import { decide } from '../../lib/decide/decide.ts';
 import type { Decision } from '../../lib/model/decision.ts';

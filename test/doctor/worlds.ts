@@ -1,6 +1,6 @@
 import type { StorageSpec } from '../../lib/lab/spec.ts';
 import { onBackupServer, withFrequentJob } from './frequent.ts';
-import { emptyGuestState } from '../../lib/model/state/state.ts';
+import { emptyGuestState } from '../../lib/model/state/empty-state.ts';
 import { healthyInventory, healthyWorld } from './clinic.ts';
 import { GUESTS } from './guests.ts';
 import {

@@ -1,8 +1,7 @@
 /** Tests how the client reads a container whose notes have the line of a standby. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { TaskListEntry } from '../../lib/pve/api.ts';
-import { standbyFrom } from '../../lib/pve/replies/guest.ts';
+import { type TaskListEntry, standbyFrom } from '../../lib/pve/replies/guest.ts';
 import { configFacts, configFromReply } from '../../lib/pve/replies/parse.ts';
 import {
   formatStandby,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { TaskListEntry } from '../../lib/pve/api.ts';
+import type { TaskListEntry } from '../../lib/pve/replies/guest.ts';
 import { isStoppedForBackup } from '../../lib/pve/qemu.ts';
 
 const MINUTE = 60_000;

@@ -1,7 +1,7 @@
 /** Operations that stand right before a step, for the tests of the rules. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import type { AttemptCopy } from '../../lib/act/copy/restore/restore-once.ts';
+import type { AttemptCopy } from '../../lib/model/copies/attempt-copy.ts';
 import { removeUnstarted } from '../../lib/act/copy/remove.ts';
 import { startCopy } from '../../lib/act/copy/start/start.ts';
 import { runStep, type OperationContext, type Step } from '../../lib/act/operation/steps.ts';

@@ -19,7 +19,7 @@ import { LockedError, ReadOnlyStateError } from '../../lib/util/errors.ts';
 import { VirtualClock } from '../../lib/lab/virtual-clock.ts';
 import { lockAt } from '../../lib/state/lock/cluster-lock.ts';
 import { appendEvents, readEvents } from '../../lib/state/events.ts';
-import { emptyGuestState } from '../../lib/model/state/state.ts';
+import { emptyGuestState } from '../../lib/model/state/empty-state.ts';
 import { openOperations, type OperationStore } from '../../lib/state/operations.ts';
 import { openState, type StateStore } from '../../lib/state/store.ts';
 import { CLUSTER_MOUNT, ClusterFs, mountLine, type Membership } from '../scenarios/harness/cluster-fs.ts';

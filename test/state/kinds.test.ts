@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { systemClock } from '../../lib/util/clock.ts';
-import { emptyGuestState } from '../../lib/model/state/state.ts';
+import { emptyGuestState } from '../../lib/model/state/empty-state.ts';
 import { openState } from '../../lib/state/store.ts';
 import { copyOf } from '../decide/parts.ts';
 import { scratch } from './children.ts';

@@ -12,7 +12,7 @@ import {
 import { join } from 'node:path';
 import { before, describe, test } from 'node:test';
 import { systemClock } from '../../lib/util/clock.ts';
-import { emptyState } from '../../lib/model/state/state.ts';
+import { emptyState } from '../../lib/model/state/empty-state.ts';
 import { openState } from '../../lib/state/store.ts';
 import { bundleWorker, runTogether, scratch } from './children.ts';
 

@@ -4,9 +4,9 @@
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
 import { attemptsOf, withAttempts, type AbandonedCopy } from '../../model/copies/abandoned-copy.ts';
 import type { FailoverAction } from '../../model/decision.ts';
-import { emptyGuestState } from '../../model/state/state.ts';
+import { emptyGuestState } from '../../model/state/empty-state.ts';
 import type { OperationContext } from '../operation/steps.ts';
-import type { AttemptCopy } from './restore/restore-once.ts';
+import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import { requestedRestoreStep } from './restore/interrupted-restore.ts';
 import { plannedSource } from '../../model/copies/copy-source.ts';
 import { hasCopy, hasTakenOver } from '../../model/phase.ts';

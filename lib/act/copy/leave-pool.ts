@@ -11,7 +11,7 @@ import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { DRILL_POOL, leavePoolCommand } from '../../model/cluster/roles.ts';
 import { runShellCommand } from '../operation/shell.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import type { AttemptCopy } from './restore/restore-once.ts';
+import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import { warning, type StepNote } from '../../model/step-note.ts';
 
 /** Uses the root shell, or a token that happens to have the privilege. Otherwise it returns a warning. Idempotent. */

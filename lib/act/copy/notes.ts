@@ -4,7 +4,7 @@ import { copyKey } from '../../decide/copies/names.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { composeDescription, RETIRED_TAG, PROXWARDEN_TAG, type Lineage } from '../../model/copies/lineage.ts';
 import type { OperationContext } from '../operation/steps.ts';
-import type { AttemptCopy } from './restore/restore-once.ts';
+import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import { withInstanceNote } from '../../model/copies/instance-note.ts';
 import { ownNote } from '../operation/claim.ts';
 

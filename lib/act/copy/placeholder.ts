@@ -18,7 +18,8 @@ import { markCopyRemoved } from '../../model/phase.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { setConfig, setTags } from '../operation/read-back.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import { readCopy, type AttemptCopy } from './restore/restore-once.ts';
+import { readCopy } from './restore/restore-once.ts';
+import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import { isTaskRunning } from './restore/interrupted-restore.ts';
 
 /** Keeps the unlocked remains of a restore. Throws BlockedError while a restore of that vmid is running. Idempotent. */

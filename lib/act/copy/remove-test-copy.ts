@@ -9,7 +9,8 @@ import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { isInterruptedRestore, startedRestoreStep } from './restore/interrupted-restore.ts';
 import { discardPartialCopy } from './partial-copy.ts';
 import { removeCopy, removePartialVm, type CopyRemoval } from './remove.ts';
-import { readCopy, type AttemptCopy } from './restore/restore-once.ts';
+import { readCopy } from './restore/restore-once.ts';
+import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 
 /** Deletes a stopped copy if the operation created it and nobody has protected it. */
 export async function removeTestCopy(

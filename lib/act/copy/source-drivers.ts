@@ -6,7 +6,7 @@ import type { StepNote } from '../../model/step-note.ts';
 import { protectBackup } from '../backup/protect.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { promoteStandby, protectStandbyBackup, switchToNewerBackup } from './promote-standby.ts';
-import type { AttemptCopy } from './restore/restore-once.ts';
+import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import { restoreCopy } from './restore/restore.ts';
 import { adoptReusableCopy, removeConflictingCopy } from './reusable.ts';
 

@@ -14,7 +14,7 @@ import {
 import type { Operation } from '../../model/operation.ts';
 import { closeAttempt, failAttempt, hasRequestedStart, phaseOf, hasTakenOver } from '../../model/phase.ts';
 import { formatDuration } from '../../util/units.ts';
-import type { AttemptCopy } from '../copy/restore/restore-once.ts';
+import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import { restoreCopy } from '../copy/restore/restore.ts';
 import { startCopy, takeOverStopped } from '../copy/start/start.ts';
 import { verifyCopy } from '../copy/start/verify.ts';

@@ -14,7 +14,7 @@ import {
 } from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { hasOnlyStatusCheck } from '../../model/inventory/status-only-check.ts';
-import { emptyGuestState } from '../../model/state/state.ts';
+import { emptyGuestState } from '../../model/state/empty-state.ts';
 import type { Operation } from '../../model/operation.ts';
 import { describeOwner } from '../../state/lock/owner.ts';
 import { formatAgo } from '../../util/units.ts';

@@ -6,7 +6,7 @@ import { nodesThatMissedFailover, outdatedText } from '../../decide/copies/outda
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { phaseOf } from '../../model/phase.ts';
-import { emptyGuestState } from '../../model/state/state.ts';
+import { emptyGuestState } from '../../model/state/empty-state.ts';
 import { resultingCopy } from '../operation/end.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import type { OperationOutcome } from '../operation/outcome.ts';

@@ -15,7 +15,7 @@ import { waitingFor } from '../../util/waits.ts';
 import { prestartChecks } from '../../observe/checks/check-timeouts.ts';
 import { clusterView } from '../../observe/cluster/view.ts';
 import { busyGuests, reservationsOfOthers } from '../operation/running.ts';
-import type { AttemptCopy } from '../copy/restore/restore-once.ts';
+import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { CancelledError } from '../operation/outcome.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';

@@ -24,7 +24,8 @@ import type { StepRecord } from '../../model/operation.ts';
 import { removeBackupProtection } from '../backup/protect.ts';
 import { removeGuard } from '../original/ha-guard.ts';
 import { restoreOnbootByShell, startUnguarded } from '../original/restore-onboot.ts';
-import { isCopyOfOperation, readCopy, type AttemptCopy } from '../copy/restore/restore-once.ts';
+import { isCopyOfOperation, readCopy } from '../copy/restore/restore-once.ts';
+import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import { hasOwnVmid, removePartialVm, removeUnstarted } from '../copy/remove.ts';
 import { ownRestoreStatus } from '../copy/restore/interrupted-restore.ts';
 import {

@@ -3,7 +3,7 @@ import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { isDrillVmid } from '../../model/copies/drill.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { hasOwnVmid } from '../copy/remove.ts';
-import type { AttemptCopy } from '../copy/restore/restore-once.ts';
+import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { isArchiveVerified } from '../copy/original-facts.ts';
 import { memberName } from '../../model/inventory/mutual.ts';

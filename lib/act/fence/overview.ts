@@ -1,9 +1,9 @@
 /** Reads every fence of the given nodes for display, including fences that only operators use. Read-only. */
-import type { ClusterView, FenceStatus } from '../../model/cluster/observation.ts';
-import { fenceName, switchesPower } from '../../model/inventory/fence.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { FenceStatus } from '../../model/cluster/fence-status.ts';
+import { fenceName, switchesPower, type FenceConfig } from '../../model/inventory/fence.ts';
 import { isArmed, readWatchdog } from '../../decide/nodes/watchdog.ts';
 import { confirmationStatus } from '../../decide/nodes/confirmed-off.ts';
-import type { FenceConfig } from '../../model/inventory/fence.ts';
 import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { clusterView } from '../../observe/cluster/view.ts';

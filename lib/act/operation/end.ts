@@ -4,11 +4,12 @@ import { stoppedCopyKey } from '../../decide/health/manual-stop.ts';
 import { failoverCost } from '../../decide/times/cost.ts';
 import { withoutOwnCount } from '../../decide/limits.ts';
 import type { Copy } from '../../model/decision.ts';
-import { emptyGuestState, type GuestState } from '../../model/state/state.ts';
+import { emptyGuestState } from '../../model/state/empty-state.ts';
+import type { GuestState } from '../../model/state/state.ts';
 import type { Operation } from '../../model/operation.ts';
 import { endOperation, hasBegun, hasTakenOver, isRollbackOfFailure } from '../../model/phase.ts';
 import type { OperationOutcome } from './outcome.ts';
-import { type OperationContext } from './steps.ts';
+import type { OperationContext } from './steps.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import { statusLabel } from '../../model/step-names.ts';
 

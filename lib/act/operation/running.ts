@@ -1,6 +1,6 @@
 /** Finds the running operations of all processes from their journals. */
 import { nodesOccupiedByGroup } from '../../decide/target/anti-affinity.ts';
-import type { PlacementInput } from '../../decide/target/placement.ts';
+import type { PlacementInput } from '../../decide/target/placement-input.ts';
 import { existingReservations } from '../../decide/target/reservations.ts';
 import { pendingCopyOf } from '../../decide/target/restore-slots.ts';
 import type { PendingCopy } from '../../model/copies/pending-copy.ts';

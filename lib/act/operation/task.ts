@@ -10,7 +10,8 @@ import {
   type TaskVerb,
 } from '../../model/cluster/guest-kind.ts';
 import { messageOf, PveError } from '../../util/errors.ts';
-import type { PveApi, TaskListEntry } from '../../pve/api.ts';
+import type { PveApi } from '../../pve/api.ts';
+import type { TaskListEntry } from '../../pve/replies/guest.ts';
 import { NO_PROGRESS, readProgress } from '../../pve/replies/progress.ts';
 import { waitForTask } from '../../pve/task.ts';
 import { taskName, type StepRecord, type TaskRecord } from '../../model/operation.ts';

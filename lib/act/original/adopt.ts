@@ -16,7 +16,7 @@ import { detailOfCopy, guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { endOperation } from '../../model/phase.ts';
-import { emptyGuestState } from '../../model/state/state.ts';
+import { emptyGuestState } from '../../model/state/empty-state.ts';
 import { addDetails } from '../../observe/cluster/view-details.ts';
 import {
   BlockedError,

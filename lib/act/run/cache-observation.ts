@@ -2,7 +2,7 @@
 import { checkedAddresses } from '../../decide/canaries.ts';
 import type { Assessment } from '../../decide/decision-input.ts';
 import { allCopies } from '../../decide/copies/find-copies.ts';
-import { rememberGuest } from '../../decide/copies/recorded-copies.ts';
+import { rememberGuest } from '../../decide/copies/remember-guest.ts';
 import { mismatchProblem } from '../../decide/copies/unsettled.ts';
 import { detailOf, detailOfCopy, diskUsedBy, memoryUsedBy } from '../../model/cluster/guest-lookup.ts';
 import { isEndpointOfNode } from '../../model/cluster/node-key.ts';

@@ -4,7 +4,7 @@ import { InventoryError } from '../../inventory/problems.ts';
 import type { Event } from '../../model/events.ts';
 import { wrapLines } from '../../tell/formats/wrap.ts';
 import { oneLine } from '../../util/text.ts';
-import type { Io } from '../command.ts';
+import type { Io } from './io.ts';
 
 /** Prints a message on stderr, redacted, and word-wrapped on a terminal. */
 export function printErr(io: Io, text: string): void {

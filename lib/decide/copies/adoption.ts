@@ -13,7 +13,8 @@ import { isHalfRestored } from './half-restored.ts';
 import { identifiersOf, identifyGuest, recordedMismatch, type Place, type Subject } from './identity.ts';
 import { copyKey, copyName } from './names.ts';
 import { lowestEpochOf } from './next-copy.ts';
-import { lineOf, rememberGuest } from './recorded-copies.ts';
+import { lineOf } from './recorded-copies.ts';
+import { rememberGuest } from './remember-guest.ts';
 
 export interface AdoptionInput extends Subject {
   readonly inventory: Pick<Inventory, 'guests'>;

@@ -9,10 +9,10 @@
  */
 import type { State } from '../../model/state/state.ts';
 import { formatDuration } from '../../util/units.ts';
-import { isGuardEnforced, supportsHaRules } from '../copies/ha-guard.ts';
-import type { ClusterView, FenceStatus, Observation } from '../../model/cluster/observation.ts';
+import { isGuardEnforced, supportsHaRules, isHaStartRequested } from '../copies/ha-guard.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import type { FenceStatus } from '../../model/cluster/fence-status.ts';
 import type { LrmStatus } from '../../model/cluster/ha.ts';
-import { isHaStartRequested } from '../copies/ha-guard.ts';
 
 /**
  * Counted from the first poll that showed the node offline. The reset takes at most 66 s, and the HA manager itself

@@ -1,19 +1,13 @@
 /** Collects the evidence about one copy and its node: the columns of the truth table in proof.ts. Pure. */
-import { guestLabel, haSid, isHaSidOf } from '../../model/cluster/guest-kind.ts';
-import type { GuestKind } from '../../model/cluster/guest-kind.ts';
+import { guestLabel, haSid, isHaSidOf, type GuestKind } from '../../model/cluster/guest-kind.ts';
 import type { Situation } from '../../model/situation.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import { endpointDisagreement } from '../nodes/disagreement.ts';
 import { unverifiedFences } from '../nodes/verified-fences.ts';
 import { isForeign } from '../nodes/foreign-responses.ts';
 import { respondingGuestOn, type RespondingGuest } from '../nodes/signs-of-life.ts';
-import type {
-  ClusterView,
-  FenceStatus,
-  GuestDetail,
-  NodeView,
-  ProbeResult,
-} from '../../model/cluster/observation.ts';
+import type { ClusterView, GuestDetail, NodeView, ProbeResult } from '../../model/cluster/observation.ts';
+import type { FenceStatus } from '../../model/cluster/fence-status.ts';
 import type { Copy } from '../../model/decision.ts';
 import { copyThatTookVmid } from '../copies/same-vmid.ts';
 import { fenceContradiction, findOffReading, switchesPower } from '../../model/inventory/fence.ts';

@@ -1,6 +1,7 @@
 /** Decides the target of a manual restore, what blocks it and what it would lose. Pure. */
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
-import { choosePlacement, type PlacementInput } from './placement.ts';
+import { choosePlacement } from './placement.ts';
+import type { PlacementInput } from './placement-input.ts';
 import { guestIssues, UNKNOWN_PRIVILEGES } from './guest-issues.ts';
 import type { RestoreIssue } from './issue.ts';
 import { backupOmissions } from './omissions.ts';

@@ -6,7 +6,7 @@ import { exclusiveMappingPaths } from '../../model/cluster/resource-mappings.ts'
 import type { StorageView } from '../../model/cluster/storage.ts';
 import { requiredDiskBytes, restoredVolumes, type RestoreContent } from './disk-space.ts';
 import { storageForDisk } from './mounts.ts';
-import type { PlacementInput } from './placement.ts';
+import type { PlacementInput } from './placement-input.ts';
 import { diskNeedKey } from './reservations.ts';
 import { diskLayout, type DiskLayout } from './disk-layout.ts';
 import { storageInCluster } from '../../model/inventory/backup-storages.ts';

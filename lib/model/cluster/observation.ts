@@ -15,6 +15,7 @@ import { HaEntry, HaGroup, HaRule, LrmStatus } from './ha.ts';
 import { GuestView, GuestDetail } from './guest-view.ts';
 import { OutdatedEntry } from './outdated-view.ts';
 import { PairView } from './pair.ts';
+import { FenceStatus } from './fence-status.ts';
 
 export { GuestView, GuestDetail };
 
@@ -114,18 +115,6 @@ export const EndpointView = z.object({
   online: z.array(z.string()),
 });
 export type EndpointView = z.infer<typeof EndpointView>;
-
-/** A fence driver's status reading, or an operator's confirmation. */
-export const FenceStatus = z.object({
-  node: z.string(),
-  driver: z.string(),
-  power: z.enum(['on', 'off', 'unknown']),
-  at: z.number(),
-  detail: z.string(),
-  /** When the fence will report off if the node is still not responding by then. */
-  dueAt: z.number().optional(),
-});
-export type FenceStatus = z.infer<typeof FenceStatus>;
 
 /** A task that starts or stops guests, from a task list. Times are by the node's clock. */
 export const PowerTask = z.object({

@@ -1,7 +1,6 @@
 /** Checks of a service, an address or a guest. */
 import { hostIn } from '../../util/url.ts';
 import type { GuestRef } from '../cluster/guest-kind.ts';
-import type { Target } from './inventory.ts';
 import type { Tls } from './references.ts';
 
 interface ProbeCommon {
@@ -47,7 +46,7 @@ export type ProbeSpec =
       /** The guest that the check belongs to. */
       readonly container: string;
       /** The copy to check; undefined: the current one. */
-      readonly at?: (Target & GuestRef) | undefined;
+      readonly at?: ({ readonly cluster: string; readonly node: string } & GuestRef) | undefined;
     })
   | (ProbeCommon & { readonly kind: 'exec'; readonly path: string; readonly args: readonly string[] });
 

@@ -20,8 +20,6 @@ import { Activity } from './activity.ts';
 import { Streak } from './streak.ts';
 import { PairCheck } from '../cluster/pair.ts';
 
-export { emptyGuestState, emptyState, SYSTEM_AUTHOR } from './empty-state.ts';
-
 /**
  * A copy that need not be read in every run. Its node has reported its tags and its lineage line (null: an original has
  * none).

@@ -8,7 +8,7 @@ import { trackedGuests } from '../../decide/copies/removed-guests.ts';
 import type { ClusterView, GuestView, Observation } from '../../model/cluster/observation.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { standbyVmids } from '../../model/copies/standby.ts';
-import { emptyGuestState } from '../../model/state/state.ts';
+import { emptyGuestState } from '../../model/state/empty-state.ts';
 import {
   clustersOf,
   entriesOnCopyVmids,

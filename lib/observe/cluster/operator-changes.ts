@@ -9,7 +9,7 @@ import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView, GuestDetail, Observation, PowerTask } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import type { TaskListEntry } from '../../pve/api.ts';
+import type { TaskListEntry } from '../../pve/replies/guest.ts';
 import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { ObserveInput } from '../input.ts';
 import { addDetails } from './view-details.ts';

@@ -2,7 +2,8 @@
 import { fenceDrivers, readPower } from '../../fence/driver.ts';
 import type { PowerRead } from '../../fence/switch.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
-import type { ClusterView, FenceStatus } from '../../model/cluster/observation.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { FenceStatus } from '../../model/cluster/fence-status.ts';
 import { readWatchdog } from '../../decide/nodes/watchdog.ts';
 import { confirmationStatus } from '../../decide/nodes/confirmed-off.ts';
 import { fenceDoubt, type FenceDoubt } from '../../decide/nodes/wrong-plug.ts';

@@ -1,5 +1,6 @@
 /** Writes a config from the API in the format of /etc/pve. replies/parse.ts reads that format. */
-import { ENVIRONMENT, type GuestConfig } from './parse.ts';
+import { ENVIRONMENT } from './parse.ts';
+import type { GuestConfig } from './raw-config.ts';
 
 /**
  * Keys that must not return with a config: the API masks the password, and does not list the snapshots that `parent`

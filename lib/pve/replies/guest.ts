@@ -7,8 +7,8 @@ import type { GuestDetail } from '../../model/cluster/observation.ts';
 import { parseStandby, type ObservedStandby } from '../../model/copies/standby.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { isPbsSnapshot, guestKindOfVolid, vmidOfVolid } from '../../model/cluster/volid.ts';
-import type { TaskListEntry } from '../api.ts';
-import { configFacts, configFromText, netLines, type ConfigFacts, type GuestConfig } from './parse.ts';
+import { configFacts, configFromText, netLines, type ConfigFacts } from './parse.ts';
+import type { GuestConfig } from './raw-config.ts';
 import type { ContentReply, TasksReply } from './schemas.ts';
 import { parseUpid } from './upid.ts';
 
@@ -250,4 +250,19 @@ export function parseArchivedConfig(
     ips: [...facts.ips],
     config: facts.config,
   };
+}
+
+export interface TaskListEntry {
+  readonly upid: string;
+  readonly node: string;
+  readonly type: string;
+  readonly id: string;
+  readonly user: string;
+  /** Epoch ms. */
+  readonly startedAt: number;
+  readonly endedAt: number | null;
+  /** null while running. */
+  readonly exitstatus: string | null;
+  /** The task was requested by the token (or user) that reads the list. */
+  readonly ours: boolean;
 }

@@ -3,7 +3,7 @@ import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts'
 import { memoryBytes, netOf, numberedEntries, parsePropertyString, sizeBytes } from './config-lines.ts';
 import { keyPrefixes, keyRule } from '../../model/cluster/config-keys.ts';
 import { RANDOM_DEVICE } from '../../model/cluster/resource-mappings.ts';
-import type { GuestConfig } from './parse.ts';
+import type { GuestConfig } from './raw-config.ts';
 import { isOn } from './scalars.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
 

@@ -8,13 +8,7 @@ import { memoryBytes, netOf, numberedEntries, parsePropertyString, sizeBytes } f
 import { isOn } from './scalars.ts';
 import { vmFacts } from './parse-vm.ts';
 import type { ConfigReply } from './schemas.ts';
-
-export interface GuestConfig {
-  /** All keys with a single value, as text. */
-  readonly values: Readonly<Record<string, string>>;
-  /** Raw `lxc.*` lines. */
-  readonly raw: readonly { readonly key: string; readonly value: string }[];
-}
+import type { GuestConfig } from './raw-config.ts';
 
 export interface ConfigFacts {
   readonly hostname: string;

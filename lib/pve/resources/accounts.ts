@@ -4,9 +4,8 @@
  */
 import * as z from 'zod';
 import type { JobChange } from '../../model/cluster/storage.ts';
-import type { TaskListEntry } from '../api.ts';
+import { type TaskListEntry, taskEntries } from '../replies/guest.ts';
 import { getCall, path } from '../calls.ts';
-import { taskEntries } from '../replies/guest.ts';
 import { UsersReply } from '../replies/inspect-schemas.ts';
 import { listOf, omitted } from '../replies/reply.ts';
 import type { EndpointRotation } from '../http/endpoint-rotation.ts';

@@ -4,10 +4,16 @@ import type { Clock } from '../../util/clock.ts';
 import { PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { guestLabel, type GuestRef } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
-import type { PveApi, TaskListEntry } from '../api.ts';
+import type { PveApi } from '../api.ts';
+import {
+  type TaskListEntry,
+  guestDetailFrom,
+  lastPowerTask,
+  standbyFrom,
+  runningStartTask,
+} from '../replies/guest.ts';
 import { archivedCall, configCall, getCall, guestPath } from '../calls.ts';
 import { isNetworkFailure, isPeerFailure } from '../http/failure.ts';
-import { guestDetailFrom, lastPowerTask, standbyFrom, runningStartTask } from '../replies/guest.ts';
 import type { GuestKindCache } from '../kinds.ts';
 import { configFacts, configFromReply, configFromText, netLines } from '../replies/parse.ts';
 import { diskBytesOf, isStoppedForBackup, isBackupOnlyQemu, standstillOf } from '../qemu.ts';

@@ -4,7 +4,6 @@ import { stepLabel } from '../../model/step-names.ts';
 import { redact } from '../../util/redact.ts';
 import { printable } from '../../util/text.ts';
 import { toAscii } from '../formats/ascii.ts';
-import { createTaskSlot, type TerminalInfo } from './task-list.ts';
 import { wrapText } from '../formats/wrap.ts';
 
 type Result = { readonly kind: 'done' | 'failed' | 'skipped' | 'unstarted' | 'cut'; readonly note: string };
@@ -187,4 +186,25 @@ function wrapToWidth(text: string, terminal: TerminalInfo): string {
   return wrapText(plain, width, '')
     .flatMap((line) => line.match(piece) ?? [])
     .join('\n');
+}
+
+export interface TerminalInfo {
+  /** The current width; the terminal may be resized. */
+  readonly columns: () => number;
+  /** The terminal does not support UTF-8. */
+  readonly ascii: boolean;
+  /** Steps that had nothing to do stay in the list. */
+  readonly showSkipped: boolean;
+}
+
+/** A spare slot in a list. Listr2 needs all tasks up front, and hides those without a title. */
+export interface TaskSlot<T> {
+  readonly taken: Promise<T | null>;
+  readonly take: (what: T | null) => void;
+}
+
+export function createTaskSlot<T>(): TaskSlot<T> {
+  let take: (what: T | null) => void = () => undefined;
+  const taken = new Promise<T | null>((resolve) => (take = resolve));
+  return { taken, take };
 }

@@ -1,16 +1,7 @@
 /** Draws one Listr2 list on the terminal, with spare slots for operations that start later. */
 import { Listr, Spinner, type DefaultRenderer, type ListrTask } from 'listr2';
-import type { OperationView } from './operation-view.ts';
+import { type OperationView, type TerminalInfo, createTaskSlot } from './operation-view.ts';
 import { reserveTerminal } from '../../util/waits.ts';
-
-export interface TerminalInfo {
-  /** The current width; the terminal may be resized. */
-  readonly columns: () => number;
-  /** The terminal does not support UTF-8. */
-  readonly ascii: boolean;
-  /** Steps that had nothing to do stay in the list. */
-  readonly showSkipped: boolean;
-}
 
 export interface TaskList {
   /** Adds an operation to the list. Returns false if the list is full. */
@@ -19,12 +10,6 @@ export interface TaskList {
   close(): void;
   /** Resolves when everything is on the screen. */
   readonly drawn: Promise<void>;
-}
-
-/** A spare slot in a list. Listr2 needs all tasks up front, and hides those without a title. */
-export interface TaskSlot<T> {
-  readonly taken: Promise<T | null>;
-  readonly take: (what: T | null) => void;
 }
 
 const OPERATIONS = 32;
@@ -50,12 +35,6 @@ class SlowSpinner extends Spinner {
 
 class AsciiSpinner extends SlowSpinner {
   override spinner = ['-', '\\', '|', '/'];
-}
-
-export function createTaskSlot<T>(): TaskSlot<T> {
-  let take: (what: T | null) => void = () => undefined;
-  const taken = new Promise<T | null>((resolve) => (take = resolve));
-  return { taken, take };
 }
 
 /** Calls `what` after `before` resolves. */

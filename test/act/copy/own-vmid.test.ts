@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { decideOwnVmid, replacesRetiredCopy } from '../../../lib/act/copy/own-vmid.ts';
 import { formatLineage, PROXWARDEN_TAG } from '../../../lib/model/copies/lineage.ts';
-import type { TaskListEntry } from '../../../lib/pve/api.ts';
+import type { TaskListEntry } from '../../../lib/pve/replies/guest.ts';
 import { at, configOf, guestOf, HOUR, lineOf, NOW } from '../../decide/parts.ts';
 import { world, type World } from '../../decide/world.ts';
 import { ActBench } from '../bench.ts';

@@ -6,7 +6,7 @@ import { fenceNode } from '../../../lib/act/fence/fence.ts';
 import { beginFenceAttempt, endFenceAttempt } from '../../../lib/act/fence/shared-attempt.ts';
 import { planBootWatch } from '../../../lib/act/run/watch-boot.ts';
 import type { FenceConfig } from '../../../lib/model/inventory/fence.ts';
-import { emptyGuestState } from '../../../lib/model/state/state.ts';
+import { emptyGuestState } from '../../../lib/model/state/empty-state.ts';
 import type { PveApi } from '../../../lib/pve/api.ts';
 import { BlockedError } from '../../../lib/util/errors.ts';
 import { NODE, paired, passedCheck, PEER } from '../../decide/pair-world.ts';

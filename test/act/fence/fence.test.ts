@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { fenceNode } from '../../../lib/act/fence/fence.ts';
 import { reconcileFindings } from '../../../lib/act/run/reconcile.ts';
-import type { FenceStatus } from '../../../lib/model/cluster/observation.ts';
+import type { FenceStatus } from '../../../lib/model/cluster/fence-status.ts';
 import { observe } from '../../../lib/observe/observe.ts';
 import { HOUR, MINUTE } from '../../decide/parts.ts';
 import { ActBench } from '../bench.ts';

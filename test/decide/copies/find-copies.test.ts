@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { copiesOf } from '../../../lib/decide/copies/find-copies.ts';
 import { copyKey, parseCopyKey } from '../../../lib/decide/copies/names.ts';
 import { PROXWARDEN_TAG } from '../../../lib/model/copies/lineage.ts';
-import { emptyGuestState } from '../../../lib/model/state/state.ts';
+import { emptyGuestState } from '../../../lib/model/state/empty-state.ts';
 import { at, containerOf, guestOf, copyOf, lineOf } from '../parts.ts';
 import { world, type World } from '../world.ts';
 import { fc } from '../../seeded.ts';

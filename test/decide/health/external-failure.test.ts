@@ -6,7 +6,8 @@ import { changedAddress } from '../../../lib/decide/health/futile-move.ts';
 import type { ProbeResult } from '../../../lib/model/cluster/observation.ts';
 import type { Inventory } from '../../../lib/model/inventory/inventory.ts';
 import type { ProbeSpec } from '../../../lib/model/inventory/probe.ts';
-import { emptyGuestState, type State } from '../../../lib/model/state/state.ts';
+import { emptyGuestState } from '../../../lib/model/state/empty-state.ts';
+import type { State } from '../../../lib/model/state/state.ts';
 
 const common = { timeoutMs: 1000, attempts: 1 };
 const page = (label: string, url: string): ProbeSpec => ({

@@ -6,7 +6,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decide } from '../../../lib/decide/decide.ts';
 import { updateCounts } from '../../../lib/decide/health/counts.ts';
-import { emptyGuestState, type GuestState } from '../../../lib/model/state/state.ts';
+import { emptyGuestState } from '../../../lib/model/state/empty-state.ts';
+import type { GuestState } from '../../../lib/model/state/state.ts';
 import { containerOf, MINUTE, NOW } from '../parts.ts';
 import { failedGates, world, type World } from '../world.ts';
 

@@ -7,7 +7,8 @@ import {
   outageFailoverReason,
 } from '../../../lib/decide/health/outages.ts';
 import type { Verdict } from '../../../lib/model/decision.ts';
-import { emptyGuestState, type GuestState } from '../../../lib/model/state/state.ts';
+import { emptyGuestState } from '../../../lib/model/state/empty-state.ts';
+import type { GuestState } from '../../../lib/model/state/state.ts';
 import { containerOf, HOUR, copyOf, MINUTE, NOW, probeOf } from '../parts.ts';
 import { failedGates, world, type World } from '../world.ts';
 

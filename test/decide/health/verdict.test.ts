@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { assess } from '../../../lib/decide/decide.ts';
-import { emptyGuestState } from '../../../lib/model/state/state.ts';
+import { emptyGuestState } from '../../../lib/model/state/empty-state.ts';
 import type { Verdict } from '../../../lib/model/decision.ts';
 import type { Inventory } from '../../../lib/model/inventory/inventory.ts';
 import { probesPass } from '../../../lib/decide/health/verdict.ts';

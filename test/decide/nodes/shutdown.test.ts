@@ -6,7 +6,7 @@ import type { PowerTask } from '../../../lib/model/cluster/observation.ts';
 import type { Verdict } from '../../../lib/model/decision.ts';
 import { recordNodeStops } from '../../../lib/decide/nodes/shutdown.ts';
 import { recordReachability } from '../../../lib/decide/nodes/unreachable-since.ts';
-import { emptyGuestState } from '../../../lib/model/state/state.ts';
+import { emptyGuestState } from '../../../lib/model/state/empty-state.ts';
 import { at, containerOf, HOUR, MINUTE, NOW } from '../parts.ts';
 import { world, type World } from '../world.ts';
 

@@ -6,7 +6,8 @@ import {
   whyNeverLowerVotes,
   type SurvivorFacts,
 } from '../../../lib/decide/nodes/two-node.ts';
-import { emptyState, type State } from '../../../lib/model/state/state.ts';
+import { emptyState } from '../../../lib/model/state/empty-state.ts';
+import type { State } from '../../../lib/model/state/state.ts';
 import { fenceFingerprint } from '../../../lib/decide/nodes/verified-fences.ts';
 import { HTTP_FENCE } from '../node-parts.ts';
 import { containerOf, HOUR, identityOf, MINUTE, NOW, probeOf } from '../parts.ts';

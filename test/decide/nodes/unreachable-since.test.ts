@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { recordReachability, unreachableForMs } from '../../../lib/decide/nodes/unreachable-since.ts';
-import { emptyState } from '../../../lib/model/state/state.ts';
+import { emptyState } from '../../../lib/model/state/empty-state.ts';
 import { HOUR, MINUTE, NOW } from '../parts.ts';
 import { world, type World } from '../world.ts';
 

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Decision } from '../../../lib/model/decision.ts';
-import { choosePlacement, type PlacementInput } from '../../../lib/decide/target/placement.ts';
+import { choosePlacement } from '../../../lib/decide/target/placement.ts';
+import type { PlacementInput } from '../../../lib/decide/target/placement-input.ts';
 import { backupOf, configOf, GIB, copyOf } from '../parts.ts';
 import { World } from '../world.ts';
 import { fc } from '../../seeded.ts';

@@ -4,11 +4,8 @@ import { capacityProblem } from '../../../lib/features/drill/decide/test-copy.ts
 import { existingReservations } from '../../../lib/decide/target/reservations.ts';
 import type { ArchivedConfig } from '../../../lib/model/cluster/guest-config.ts';
 import { resourceDemandOf } from '../../../lib/decide/target/resource-demand.ts';
-import {
-  choosePlacement,
-  type Placement,
-  type PlacementInput,
-} from '../../../lib/decide/target/placement.ts';
+import { choosePlacement, type Placement } from '../../../lib/decide/target/placement.ts';
+import type { PlacementInput } from '../../../lib/decide/target/placement-input.ts';
 import { backupOf, configOf, detailOf, GIB, guestOf, copyOf } from '../parts.ts';
 import { dueWorld, world, type World } from '../world.ts';
 

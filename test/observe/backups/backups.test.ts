@@ -5,7 +5,7 @@ import type { ClusterView } from '../../../lib/model/cluster/observation.ts';
 import type { BackupView, StorageDefinition } from '../../../lib/model/cluster/storage.ts';
 import { PveError } from '../../../lib/util/errors.ts';
 import { readBackupStorage, type BackupStorageInput } from '../../../lib/observe/backups/backups.ts';
-import type { TaskListEntry } from '../../../lib/pve/api.ts';
+import type { TaskListEntry } from '../../../lib/pve/replies/guest.ts';
 import {
   archivedOf,
   backupOf,

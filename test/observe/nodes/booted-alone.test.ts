@@ -4,7 +4,7 @@ import { viewOfLoneBootedNode } from '../../../lib/observe/nodes/booted-alone.ts
 import type { ShellCommand } from '../../../lib/model/runtime.ts';
 import type { ClusterView } from '../../../lib/model/cluster/observation.ts';
 import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
-import { emptyState } from '../../../lib/model/state/state.ts';
+import { emptyState } from '../../../lib/model/state/empty-state.ts';
 import { World } from '../../decide/world.ts';
 
 const BOOTED = 1_766_000_000;

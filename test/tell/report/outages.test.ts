@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { toEventRecord } from '../../../lib/cli/event-log.ts';
 import type { EventRecord } from '../../../lib/model/operation.ts';
-import { emptyGuestState } from '../../../lib/model/state/state.ts';
+import { emptyGuestState } from '../../../lib/model/state/empty-state.ts';
 import type { HistoryRow } from '../../../lib/tell/views/history.ts';
 import { outageRows, outagesOf } from '../../../lib/features/report/tell/outages.ts';
 

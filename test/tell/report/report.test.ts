@@ -4,14 +4,13 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { before as first, test } from 'node:test';
-import { emptyState } from '../../../lib/model/state/state.ts';
+import { emptyState } from '../../../lib/model/state/empty-state.ts';
 import { html } from '../../../lib/features/report/tell/html.ts';
 import { buildReport, type Report } from '../../../lib/features/report/tell/model.ts';
 import { reportMarkdown } from '../../../lib/features/report/tell/markdown.ts';
-import { headline } from '../../../lib/features/report/tell/summary.ts';
+import { headline, stateOf } from '../../../lib/features/report/tell/summary.ts';
 import { reportPage } from '../../../lib/features/report/tell/page.ts';
 import { reportMetrics } from '../../../lib/features/report/tell/prometheus.ts';
-import { stateOf } from '../../../lib/features/report/tell/summary.ts';
 import { sampleInput, sampleReport } from './sample.ts';
 
 let report: Report;

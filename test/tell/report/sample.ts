@@ -1,6 +1,6 @@
 /** A report of a small company's cluster: mostly healthy, with some problems and some hostile text. */
 import { decide } from '../../../lib/decide/decide.ts';
-import { emptyGuestState } from '../../../lib/model/state/state.ts';
+import { emptyGuestState } from '../../../lib/model/state/empty-state.ts';
 import type { Operation } from '../../../lib/model/operation.ts';
 import { buildReport, type Report, type ReportInput } from '../../../lib/features/report/tell/model.ts';
 import { healthyInventory, visit, type Patient } from '../../doctor/clinic.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { emptyGuestState, emptyState } from '../../../lib/model/state/state.ts';
+import { emptyGuestState, emptyState } from '../../../lib/model/state/empty-state.ts';
 import { errorStateReason } from '../../../lib/tell/notify/alerts.ts';
 import { requiredActions } from '../../../lib/tell/views/action-required.ts';
 

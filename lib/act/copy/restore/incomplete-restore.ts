@@ -4,8 +4,8 @@
  */
 import { guestLabel, isTask } from '../../../model/cluster/guest-kind.ts';
 import type { TaskRecord } from '../../../model/operation.ts';
-import type { PveApi, TaskListEntry } from '../../../pve/api.ts';
-import { isSuccessStatus, startedSinceRestore } from '../../../pve/replies/guest.ts';
+import type { PveApi } from '../../../pve/api.ts';
+import { type TaskListEntry, isSuccessStatus, startedSinceRestore } from '../../../pve/replies/guest.ts';
 import { isExtractionCutShort } from '../../../pve/replies/task-log.ts';
 import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { setConfig } from '../../operation/read-back.ts';

@@ -8,7 +8,8 @@ import { isTask } from '../../../model/cluster/guest-kind.ts';
 import type { Copy } from '../../../model/decision.ts';
 import type { GuestDetail } from '../../../model/cluster/observation.ts';
 import type { StepRecord } from '../../../model/operation.ts';
-import type { PveApi, TaskListEntry } from '../../../pve/api.ts';
+import type { PveApi } from '../../../pve/api.ts';
+import type { TaskListEntry } from '../../../pve/replies/guest.ts';
 import { quorateApi, type OperationContext } from '../../operation/steps.ts';
 
 type CopyLocation = Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>;

@@ -3,8 +3,7 @@
  * `start`, it is the next copy, which starts only if rule 1 is already satisfied: nothing is stopped, fenced or retired
  * here.
  */
-import { guestLabel, storedKind } from '../../../model/cluster/guest-kind.ts';
-import type { GuestKind } from '../../../model/cluster/guest-kind.ts';
+import { guestLabel, storedKind, type GuestKind } from '../../../model/cluster/guest-kind.ts';
 import { composeDescription } from '../../../model/copies/lineage.ts';
 import type { BackupView } from '../../../model/cluster/storage.ts';
 import type { FailoverAction, Copy } from '../../../model/decision.ts';
@@ -18,7 +17,7 @@ import {
   leaveToNextRun,
 } from '../../operation/manual-operation.ts';
 import type { ActContext } from '../../operation/context.ts';
-import type { AttemptCopy } from './restore-once.ts';
+import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
 import { setOnboot } from '../final-steps.ts';
 import { restoreCopy } from './restore.ts';
 import { removeUnstarted } from '../remove.ts';

@@ -6,7 +6,8 @@
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import { PveError } from '../../../util/errors.ts';
-import type { PveApi, RestoreRequest } from '../../../pve/api.ts';
+import type { PveApi } from '../../../pve/api.ts';
+import type { RestoreRequest } from '../../../pve/requests.ts';
 import { plainText } from '../../../util/text.ts';
 import type { OperationContext } from '../../operation/steps.ts';
 import { resolveNodeAddress, shellOf } from '../../operation/shell.ts';

@@ -8,7 +8,8 @@ import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.
 import { explicitMounts, storageForDisk } from '../../../decide/target/mounts.ts';
 import { BlockedError } from '../../../util/errors.ts';
 import { replacementOf } from '../../../model/cluster/resource-mappings.ts';
-import type { PveApi, RestoreRequest } from '../../../pve/api.ts';
+import type { PveApi } from '../../../pve/api.ts';
+import type { RestoreRequest } from '../../../pve/requests.ts';
 import { isTagRefused } from '../../../pve/http/failure.ts';
 import { quorateApi, type OperationContext } from '../../operation/steps.ts';
 import { restoreByPct, ROOT_USER } from './pct.ts';

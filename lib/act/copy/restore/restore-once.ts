@@ -1,6 +1,5 @@
 /** Restores a copy, and checks that it is ours. For its start see start.ts, for its removal remove.ts. */
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
-import type { GuestKind } from '../../../model/cluster/guest-kind.ts';
 import { lineageMatchesGuest, isRetired, parseLineage } from '../../../model/copies/lineage.ts';
 import { dataNotInBackup } from '../../../decide/leftovers/redundant-copies.ts';
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
@@ -27,15 +26,7 @@ import { assertBridges, replacedNets } from './bridges.ts';
 import { excludedFromBackup } from '../../../decide/target/omissions.ts';
 import { prepareNewerRestore } from '../../backup/search-back.ts';
 import { isIncomplete } from './incomplete-restore.ts';
-
-/** The copy of an attempt. After an attempt whose copy was started, the next one takes the next epoch and vmid. */
-export interface AttemptCopy {
-  readonly cluster: string;
-  readonly node: string;
-  readonly vmid: number;
-  readonly type?: GuestKind | undefined;
-  readonly epoch: number;
-}
+import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
 
 /** Attempts one restore. Throws like `restoreCopy`, and throws PveError if the restore fails partway. */
 export async function restoreOnce(

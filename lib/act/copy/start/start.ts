@@ -13,7 +13,8 @@ import {
 import type { PveApi } from '../../../pve/api.ts';
 import type { StepRecord } from '../../../model/operation.ts';
 import { markVerified, requestStart, withdrawStart, hasTakenOver } from '../../../model/phase.ts';
-import { isCopyOfOperation, readCopy, type AttemptCopy } from '../restore/restore-once.ts';
+import { isCopyOfOperation, readCopy } from '../restore/restore-once.ts';
+import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
 import { copyNotes } from '../notes.ts';
 import { quorateApi, type OperationContext } from '../../operation/steps.ts';
 import { setConfig } from '../../operation/read-back.ts';

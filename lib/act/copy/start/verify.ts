@@ -10,7 +10,7 @@ import { FailedError, rethrowUnlessRequestFailed } from '../../../util/errors.ts
 import { probeAll } from '../../../observe/checks/probe-pool.ts';
 import type { StepRecord } from '../../../model/operation.ts';
 import { progressOf } from '../../operation/progress.ts';
-import type { AttemptCopy } from '../restore/restore-once.ts';
+import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
 import { estimatorFromJournals } from '../../operation/journals.ts';
 import type { OperationContext } from '../../operation/steps.ts';
 import { UnexpectedResponseError } from '../../operation/outcome.ts';

@@ -5,7 +5,7 @@ import { messageOf, ProxwardenError } from '../../../util/errors.ts';
 import type { Cluster, Inventory } from '../../../model/inventory/inventory.ts';
 import { collectFacts, type ClusterAccess } from '../observe/collect-facts.ts';
 import { runnerFacts } from '../observe/runner-facts.ts';
-import { emptyState } from '../../../model/state/state.ts';
+import { emptyState } from '../../../model/state/empty-state.ts';
 import { openOperations } from '../../../state/operations.ts';
 import { readDrillResults } from '../../../state/drill-results.ts';
 import { readStandbys } from '../../../state/standbys.ts';

@@ -4,7 +4,7 @@
  */
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import type { State } from '../../../model/state/state.ts';
-import type { Consequence } from './predictions/consequences.ts';
+import type { Consequence } from './predictions/consequence.ts';
 import type { Diagnosis } from './diagnose.ts';
 import { listed } from '../../../util/text.ts';
 import type { DoctorFinding, FindingId } from './facts.ts';

@@ -2,7 +2,6 @@
 import type { Replica } from '../../../model/cluster/replication.ts';
 import type { VoteFacts } from '../../../decide/nodes/quorum-without.ts';
 import type { BackupDirectory } from './backups/shared-backup-directory.ts';
-import type { NetworkFacts } from './dependencies/locate.ts';
 import type { TagAccess } from '../../../model/cluster/tag-access.ts';
 import type { FileSystemSupport } from '../../../state/directory/file-system.ts';
 import type { DrillHistory } from '../../../model/copies/drill.ts';
@@ -13,6 +12,8 @@ import type { Observation } from '../../../model/cluster/observation.ts';
 import type { BackupJob, LastBackupResult, StorageDefinition } from '../../../model/cluster/storage.ts';
 import type { PowerOnSetting } from '../../../model/inventory/fence.ts';
 import type { NodeNetwork } from '../../../model/cluster/node-hardware.ts';
+import type { GuestRef } from '../../../model/cluster/guest-kind.ts';
+import type { HostRoute } from '../../../model/runtime.ts';
 
 /** The certificate that an endpoint presents. */
 export interface CertificateFacts {
@@ -301,3 +302,22 @@ export const FINDINGS = {
   'backup-job-not-copies': ['note', 'the backup job selects vmids or a node, so it would miss a copy'],
 } as const satisfies Record<string, readonly [FindingLevel, string]>;
 export type FindingId = keyof typeof FINDINGS;
+
+/** A node, or a running guest on it. */
+export interface Machine {
+  readonly cluster: string;
+  readonly node: string;
+  /** Null: the node itself. */
+  readonly guest: (GuestRef & { readonly name: string }) | null;
+  readonly addresses: readonly string[];
+  readonly macs: readonly string[];
+}
+
+export interface NetworkFacts {
+  /** From the ProxWarden host to each dependency, and to the name servers and gateways on the way. */
+  readonly routes: Readonly<Record<string, HostRoute>>;
+  /** The hosts of the notification targets whose URL is a secret, by their names. */
+  readonly secretHosts?: Readonly<Record<string, string>>;
+  /** All running guests whose config could be read, protected or not. */
+  readonly guests: readonly Machine[];
+}

@@ -8,7 +8,8 @@ import type { PveReads } from '../../../pve/api.ts';
 import type { CallOptions } from '../../../pve/http/transport.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { counted, plainText } from '../../../util/text.ts';
-import { identityOf, locate, type Machine } from '../decide/dependencies/locate.ts';
+import { identityOf, locate } from '../decide/dependencies/locate.ts';
+import type { Machine } from '../decide/facts.ts';
 
 const MAX_PARALLEL_REQUESTS = 8;
 

@@ -1,5 +1,5 @@
 /** Renders `doctor`'s predictions as a table. Pure. */
-import type { Consequence } from '../decide/predictions/consequences.ts';
+import type { Consequence } from '../decide/predictions/consequence.ts';
 import type { FailoverAction } from '../../../model/decision.ts';
 import { isGuestStoppedManually } from '../../../decide/health/manual-stop.ts';
 import { targetLabel } from '../../../decide/copies/clusters-and-vmids.ts';

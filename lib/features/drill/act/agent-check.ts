@@ -9,7 +9,7 @@ import {
 import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import type { ProbeSpec } from '../../../model/inventory/probe.ts';
 import { isAgentUnresponsive, type AgentExecResult, type GuestAgent } from '../../../pve/resources/agent.ts';
-import type { AttemptCopy } from '../../../act/copy/restore/restore-once.ts';
+import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
 
 /** The message when the copy's system is not up, or has no running agent. */
 export const AGENT_NOT_RESPONDING = 'its guest agent does not respond';

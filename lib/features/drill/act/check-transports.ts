@@ -9,7 +9,7 @@ import { checkProgramsFor, type CheckOutcome } from '../decide/agent-programs.ts
 import { rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import type { ShellCommand } from '../../../model/runtime.ts';
 import { plainText } from '../../../util/text.ts';
-import type { AttemptCopy } from '../../../act/copy/restore/restore-once.ts';
+import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
 import { resolveNodeAddress } from '../../../act/operation/shell.ts';
 import { quorateApi, type OperationContext, type Step } from '../../../act/operation/steps.ts';
 import { checkViaAgent } from './agent-check.ts';

@@ -1,6 +1,6 @@
 /** Keeps a test copy for a while, so that an operator can inspect it. */
 import { formatDuration } from '../../../util/units.ts';
-import type { AttemptCopy } from '../../../act/copy/restore/restore-once.ts';
+import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
 import { runStep, type OperationContext } from '../../../act/operation/steps.ts';
 
 export const INSPECTION_STEP = { name: 'kept' };

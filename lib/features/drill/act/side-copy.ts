@@ -5,7 +5,8 @@
 import { storedKind } from '../../../model/cluster/guest-kind.ts';
 import { volidInCluster } from '../../../decide/copies/clusters-and-vmids.ts';
 import type { RestoreIssue } from '../../../decide/target/issue.ts';
-import { choosePlacement, type PlacementInput } from '../../../decide/target/placement.ts';
+import { choosePlacement } from '../../../decide/target/placement.ts';
+import type { PlacementInput } from '../../../decide/target/placement-input.ts';
 import { whyRestoreWaits } from '../../../decide/target/restore-slots.ts';
 import { BlockedError, FailedError, LockedError, withSubject } from '../../../util/errors.ts';
 import type { Copy } from '../../../model/decision.ts';
@@ -16,7 +17,7 @@ import type { Observation } from '../../../model/cluster/observation.ts';
 import type { BackupView } from '../../../model/cluster/storage.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
 import { busyGuests, reservationsOfOthers, refuseBusy } from '../../../act/operation/running.ts';
-import type { AttemptCopy } from '../../../act/copy/restore/restore-once.ts';
+import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
 import {
   isUnmanaged,
   refuseOtherInstance,

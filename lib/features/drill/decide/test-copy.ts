@@ -14,7 +14,7 @@ import { freeSpaceReserve, type RestoreContent } from '../../../decide/target/di
 import { hazardsOf } from './hazards.ts';
 import type { RestoreIssue, RestorePrivileges } from '../../../decide/target/issue.ts';
 import { storageForDisk } from '../../../decide/target/mounts.ts';
-import type { PlacementInput } from '../../../decide/target/placement.ts';
+import type { PlacementInput } from '../../../decide/target/placement-input.ts';
 import { layoutOn, restoreContentOf, resourceDemandOf } from '../../../decide/target/resource-demand.ts';
 import { diskKey } from '../../../decide/target/reservations.ts';
 

@@ -10,7 +10,8 @@ import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../../
 import type { Decision } from '../../../model/decision.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import type { ProbeResult } from '../../../model/cluster/observation.ts';
-import { emptyState, type State } from '../../../model/state/state.ts';
+import { emptyState } from '../../../model/state/empty-state.ts';
+import type { State } from '../../../model/state/state.ts';
 import { observe } from '../../../observe/observe.ts';
 import type { StateStore } from '../../../state/store.ts';
 import { formatDuration } from '../../../util/units.ts';

@@ -14,7 +14,8 @@ import type { PveApi } from '../../../pve/api.ts';
 import { waitForTask } from '../../../pve/task.ts';
 import { listed } from '../../../util/text.ts';
 import { formatUntil } from '../../../util/units.ts';
-import { readCopy, type AttemptCopy } from '../../../act/copy/restore/restore-once.ts';
+import { readCopy } from '../../../act/copy/restore/restore-once.ts';
+import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
 import { isInterruptedRestore } from '../../../act/copy/restore/interrupted-restore.ts';
 import { discardPartialCopy } from '../../../act/copy/partial-copy.ts';
 import { removePartialVm } from '../../../act/copy/remove.ts';
@@ -35,9 +36,8 @@ import {
 import { removeGuard } from '../../../act/original/ha-guard.ts';
 import { endInterruptedTasks } from './interrupted-tasks.ts';
 import { restartGuests, stoppedAmong, type RestartResult } from './guests.ts';
-import { rehearsalDataOf } from '../../../act/operation/journals.ts';
-import { rehearsalJournals } from '../../../act/operation/journals.ts';
-import { type StepNote } from '../../../model/step-note.ts';
+import { rehearsalDataOf, rehearsalJournals } from '../../../act/operation/journals.ts';
+import type { StepNote } from '../../../model/step-note.ts';
 import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
 
 /** For this long after a boot, a node is still autostarting its guests in their order. */

@@ -1,6 +1,6 @@
 /** The content of `report` in any format: one value, made from the observation, the state and the findings. Pure. */
 import { decide } from '../../../decide/decide.ts';
-import type { Consequence } from '../../doctor/decide/predictions/consequences.ts';
+import type { Consequence } from '../../doctor/decide/predictions/consequence.ts';
 import type { Diagnosis } from '../../doctor/decide/diagnose.ts';
 import type { DoctorFacts, DoctorFinding } from '../../doctor/decide/facts.ts';
 import {

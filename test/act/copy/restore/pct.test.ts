@@ -3,7 +3,7 @@ import { test, type TestContext } from 'node:test';
 import { pctArguments, restoreByPct } from '../../../../lib/act/copy/restore/pct.ts';
 import { PveError } from '../../../../lib/util/errors.ts';
 import type { ShellConfig } from '../../../../lib/model/inventory/inventory.ts';
-import type { TaskListEntry } from '../../../../lib/pve/api.ts';
+import type { TaskListEntry } from '../../../../lib/pve/replies/guest.ts';
 import type { ShellResult } from '../../../../lib/model/runtime.ts';
 import { configOf } from '../../../decide/parts.ts';
 import { ActBench } from '../../bench.ts';

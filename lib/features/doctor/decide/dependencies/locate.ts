@@ -1,33 +1,14 @@
 /** Finds the guest or node that provides a dependency, and the dependencies that fail with a node. Pure. */
-import { haSid, type GuestRef } from '../../../../model/cluster/guest-kind.ts';
+import { haSid } from '../../../../model/cluster/guest-kind.ts';
 import type { Inventory, Target } from '../../../../model/inventory/inventory.ts';
 import type { HostRoute } from '../../../../model/runtime.ts';
 import { isInNetwork, isLocalhost, isLoopback, isPublic } from '../../../../util/address.ts';
 import { dependenciesOf, type Dependency } from './dependencies.ts';
-import type { DoctorFacts } from '../facts.ts';
+import type { DoctorFacts, Machine } from '../facts.ts';
 import { addressesOfNode } from './addresses.ts';
 import { probeHost } from '../../../../model/inventory/probe.ts';
 import { isIP } from 'node:net';
 import { hostIn } from '../../../../util/url.ts';
-
-/** A node, or a running guest on it. */
-export interface Machine {
-  readonly cluster: string;
-  readonly node: string;
-  /** Null: the node itself. */
-  readonly guest: (GuestRef & { readonly name: string }) | null;
-  readonly addresses: readonly string[];
-  readonly macs: readonly string[];
-}
-
-export interface NetworkFacts {
-  /** From the ProxWarden host to each dependency, and to the name servers and gateways on the way. */
-  readonly routes: Readonly<Record<string, HostRoute>>;
-  /** The hosts of the notification targets whose URL is a secret, by their names. */
-  readonly secretHosts?: Readonly<Record<string, string>>;
-  /** All running guests whose config could be read, protected or not. */
-  readonly guests: readonly Machine[];
-}
 
 /** A dependency that is unavailable while `machine` is down. */
 export interface Loss extends Dependency {

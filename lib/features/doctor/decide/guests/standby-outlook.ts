@@ -8,7 +8,7 @@ import { backupStoragesIn } from '../../../../model/inventory/backup-storages.ts
 import type { Inventory, ProtectedGuest } from '../../../../model/inventory/inventory.ts';
 import { plannedSource } from '../../../../model/copies/copy-source.ts';
 import { once } from '../../../../util/once.ts';
-import type { Consequence } from '../predictions/consequences.ts';
+import type { Consequence } from '../predictions/consequence.ts';
 import type { DoctorFacts } from '../facts.ts';
 import { longestBackupInterval } from '../predictions/data-loss.ts';
 
@@ -30,15 +30,6 @@ export interface StandbyOutlook {
   readonly worstLagMs: number;
   /** The share of the time, from 0 to 1, in which a failover would use the standby. */
   readonly usableShare: number;
-  readonly isDependable: boolean;
-}
-
-export interface StandbyPrediction {
-  /** How far the standby is behind the newest backup; null: the guest has no usable standby. */
-  readonly lagMs: number | null;
-  /** A failover would start it now. */
-  readonly isUsed: boolean;
-  /** False: a failover would often not start it, so the predicted downtime includes a restore. */
   readonly isDependable: boolean;
 }
 

@@ -1,7 +1,7 @@
 /** Estimates the data loss when a node fails: everything written since the last scheduled backup. Pure. */
 import type { Inventory } from '../../../../model/inventory/inventory.ts';
 import type { BackupJob } from '../../../../model/cluster/storage.ts';
-import type { Consequence } from './consequences.ts';
+import type { Consequence } from './consequence.ts';
 import type { DoctorFacts } from '../facts.ts';
 import { longestScheduleGap } from '../backups/schedule.ts';
 import { measureBackupGaps } from '../backups/backup-gaps.ts';

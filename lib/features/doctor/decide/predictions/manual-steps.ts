@@ -4,7 +4,7 @@ import type { ProtectedGuest } from '../../../../model/inventory/inventory.ts';
 import type { Decision, FailoverRequest } from '../../../../model/decision.ts';
 import { decide } from '../../../../decide/decide.ts';
 import type { DecideInput } from '../../../../decide/decision-input.ts';
-import type { Consequence } from './consequences.ts';
+import type { Consequence } from './consequence.ts';
 import type { DoctorFacts } from '../facts.ts';
 import type { Simulation } from './simulate.ts';
 import { withConfirmation } from '../../../../decide/nodes/simulate-confirmation.ts';

@@ -4,10 +4,10 @@
  */
 import type { Inventory, Target } from '../../../../model/inventory/inventory.ts';
 import { drillHistoryText } from '../../../../model/copies/drill-text.ts';
-import type { Consequence } from './consequences.ts';
+import type { Consequence } from './consequence.ts';
 import { lossAdvice, lossText } from '../dependencies/dependency-text.ts';
-import type { DoctorFacts } from '../facts.ts';
-import { isRestartedByHa, lossesWhile, type Loss, type Machine } from '../dependencies/locate.ts';
+import type { DoctorFacts, Machine } from '../facts.ts';
+import { isRestartedByHa, lossesWhile, type Loss } from '../dependencies/locate.ts';
 import { currentCopies, type Simulation } from './simulate.ts';
 import { simulateLosses } from './without-dependencies.ts';
 

@@ -4,17 +4,10 @@ import { hasOnlyStatusCheck } from '../../../../model/inventory/status-only-chec
 import { measuredIntervalMs } from '../../../../decide/health/poll-rate.ts';
 import { createEstimator } from '../../../../decide/times/estimates.ts';
 import { estimateRecoveryTimes, type QueuedFailover } from './queue.ts';
-import type { Consequence } from './consequences.ts';
+import type { Consequence } from './consequence.ts';
 import type { DoctorFacts } from '../facts.ts';
 import { addTo } from '../../../../util/lists.ts';
 import { byRecoveryOrder } from '../../../../decide/target/boot-order.ts';
-
-export interface RecoveryTime {
-  /** Milliseconds since the node failed; for a manual failover, since the operator's confirmation. */
-  readonly ms: number;
-  /** False: the time until the service responds has never been measured, so `ms` ends when the guest is running. */
-  readonly answers: boolean;
-}
 
 /**
  * Adds recovery times to the consequences of a node failure. All guests of a node are estimated together, since they

@@ -4,13 +4,14 @@
  */
 import { passedChecks } from '../../../../decide/health/unproven-checks.ts';
 import { checkedAddresses } from '../../../../decide/canaries.ts';
-import { rememberGuest } from '../../../../decide/copies/recorded-copies.ts';
+import { rememberGuest } from '../../../../decide/copies/remember-guest.ts';
 import { mismatchProblem } from '../../../../decide/copies/unsettled.ts';
 import { detailOfCopy } from '../../../../model/cluster/guest-lookup.ts';
 import type { ProtectedGuest, Inventory } from '../../../../model/inventory/inventory.ts';
-import type { ProbeSpec } from '../../../../model/inventory/probe.ts';
+import { type ProbeSpec, probeHost } from '../../../../model/inventory/probe.ts';
 import { hasOnlyStatusCheck } from '../../../../model/inventory/status-only-check.ts';
-import { emptyGuestState, type State } from '../../../../model/state/state.ts';
+import { emptyGuestState } from '../../../../model/state/empty-state.ts';
+import type { State } from '../../../../model/state/state.ts';
 import { assess } from '../../../../decide/decide.ts';
 import type { ClusterView, Observation, ProbeResult } from '../../../../model/cluster/observation.ts';
 import type { Copy } from '../../../../model/decision.ts';
@@ -20,7 +21,6 @@ import { withLastKnownMembers } from '../../../../decide/nodes/unreachable-clust
 import type { DoctorFacts } from '../facts.ts';
 import { survivorWithout } from './surviving-node.ts';
 import { addressesOnNode } from '../dependencies/addresses.ts';
-import { probeHost } from '../../../../model/inventory/probe.ts';
 import { viewWithoutQuorum, viewWithoutNode } from './without-node.ts';
 import { withSimulatedWitness } from '../cluster/pair.ts';
 

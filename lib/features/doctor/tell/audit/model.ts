@@ -1,8 +1,7 @@
 /** Builds the audit (“If this node fails now”): the findings of `doctor` by node, worst first. Pure. */
-import type { RecoveryTime } from '../../decide/predictions/recovery-time.ts';
+import type { RecoveryTime, Consequence } from '../../decide/predictions/consequence.ts';
 import { BOOT_RISKS } from '../../decide/cluster/boot-hold.ts';
 import { BOOT_PRICES } from '../../decide/cluster/mutual-boot.ts';
-import type { Consequence } from '../../decide/predictions/consequences.ts';
 import type { DoctorFinding } from '../../decide/facts.ts';
 import { isGuestStoppedManually } from '../../../../decide/health/manual-stop.ts';
 import { targetLabel } from '../../../../decide/copies/clusters-and-vmids.ts';

@@ -2,7 +2,7 @@
 import { groupBy } from '../../../../util/lists.ts';
 import { listed } from '../../../../util/text.ts';
 import { formatSpan } from '../../../../util/units.ts';
-import type { StandbyPrediction } from '../../decide/guests/standby-outlook.ts';
+import type { StandbyPrediction } from '../../decide/predictions/consequence.ts';
 import type { NodeAudit } from './model.ts';
 
 /** A line for the guests whose standbys are in the same state. */

@@ -1,0 +1,73 @@
+/** Records what a run has learned about a guest's copies and identifiers. Pure. */
+import { storedKind } from '../../model/cluster/guest-kind.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import type { KnownGuest, Mismatch } from '../../model/copies/known-guest.ts';
+import type { Copy } from '../../model/decision.ts';
+import { isSameVmid } from './clusters-and-vmids.ts';
+import type { Copies } from './find-copies.ts';
+import { identifyGuest, isRecordOf, type Subject, recordedMismatch, type Place } from './identity.ts';
+import { lineOf, listedPlace } from './recorded-copies.ts';
+
+const MACS_MAX = 32;
+
+/** The record after a poll. A cluster without quorum erases nothing. */
+export function rememberGuest(subject: Subject, copies: Copies): KnownGuest {
+  const { guest, observation, record } = subject;
+  const { current, superseded, rival } = copies;
+  const before = isRecordOf(guest, record) ? record?.known : undefined;
+  const isUnseen = ({ cluster }: Pick<Copy, 'cluster'>): boolean =>
+    observation.clusters[cluster]?.quorate !== true;
+  const all = [...(current === null ? [] : [current]), ...superseded];
+  const detail =
+    current !== null && identifyGuest(subject, current, true) === 'copy'
+      ? detailOfCopy(observation, current)
+      : undefined;
+  const uuid = detail?.uuid ?? before?.uuid;
+  const line = (current === null ? undefined : lineOf(subject, current)) ?? before?.line;
+  const isHomeCounted = [...all, ...copies.pending, ...copies.kept].some((copy) => isSameVmid(copy, guest));
+  const isOriginalGone = isUnseen(guest)
+    ? before?.isOriginalGone === true
+    : !isHomeCounted && (current?.epoch ?? 0) > 0;
+  const rivalPlace = rival?.isCertain === true ? rival.copy : undefined;
+  const unseen = (before?.copies ?? []).filter(
+    (old) => isUnseen(old) && !all.some((copy) => isSameVmid(copy, old)),
+  );
+  const home = isHomeCounted ? null : listedPlace(subject, { ...guest, ...storedKind(current ?? {}) });
+  return {
+    macs: [...new Set([...(detail?.macs ?? []), ...(before?.macs ?? [])])].slice(0, MACS_MAX),
+    ...(uuid === undefined ? {} : { uuid }),
+    copies: [...all.filter((copy) => copy.phase === 'live' && !isSameVmid(copy, guest)), ...unseen],
+    ...(line === undefined ? {} : { line }),
+    mismatches: [
+      ...[...all, ...(home === null ? [] : [home])].flatMap((place) =>
+        mismatchAt(subject, place, place !== home),
+      ),
+      ...(before?.mismatches ?? []).filter(
+        (other) =>
+          ![...all, ...(home === null ? [] : [home])].some((place) => isSameVmid(place, other)) &&
+          (isUnseen(other) || (other.isDismissed === true && listedPlace(subject, other) !== null)),
+      ),
+    ],
+    ...(isOriginalGone ? { isOriginalGone } : {}),
+    ...(rivalPlace === undefined ? {} : { rival: { cluster: rivalPlace.cluster, vmid: rivalPlace.vmid } }),
+  };
+}
+
+function mismatchAt(subject: Subject, place: Place, isRecorded: boolean): Mismatch[] {
+  const before = recordedMismatch(subject.record, place);
+  const detail = detailOfCopy(subject.observation, place);
+  if (detail === undefined) return before === undefined ? [] : [before];
+  const identity = identifyGuest(subject, place, isRecorded);
+  // A lookalike has the guest's MAC addresses, so it needs proof while it can't be read.
+  if (identity !== 'altered' && identity !== 'unrelated') return [];
+  return [
+    {
+      cluster: place.cluster,
+      vmid: place.vmid,
+      macs: detail.macs,
+      readAt: detail.readAt,
+      ...(identity === 'altered' ? { isAltered: true } : {}),
+      ...(before?.isDismissed === true ? { isDismissed: true } : {}),
+    },
+  ];
+}

@@ -1,0 +1,15 @@
+/** What a fence device has reported about a node. */
+import * as z from 'zod';
+
+/** A fence driver's status reading, or an operator's confirmation. */
+export const FenceStatus = z.object({
+  node: z.string(),
+  driver: z.string(),
+  power: z.enum(['on', 'off', 'unknown']),
+  at: z.number(),
+  detail: z.string(),
+  /** When the fence will report off if the node is still not responding by then. */
+  dueAt: z.number().optional(),
+});
+
+export type FenceStatus = z.infer<typeof FenceStatus>;
