@@ -99,8 +99,11 @@ export function returnedCopyFinding(
   const oldCopy: OldCopy = {
     label: guestLabel(old),
     node: old.node,
-    // An old copy is marked as retired as soon as its node responds.
-    wasAway: !isRetired(detail) && (old.cluster !== current.cluster || old.node !== current.node),
+    // An old copy is marked as retired as soon as its node responds. Only a rollback leaves one unmarked otherwise.
+    wasAway:
+      !isRetired(detail) &&
+      (old.cluster !== current.cluster || old.node !== current.node) &&
+      (old.operation === null || old.operation !== current.operation),
     wasRunning: detail.status === 'running',
     isAtHome: home?.cluster === old.cluster && home.node === old.node,
   };
