@@ -50,7 +50,7 @@ Description: safe automatic failover of Proxmox VE guests
  machines on another node from their newest backups. The guests can use local
  disks. To prevent split-brain, the original is proven off before a copy starts.
  .
- ProxWarden runs on a small host outside the cluster. Nothing runs automatically
+ ProxWarden runs on a small host, or on the nodes. Nothing runs automatically
  until you run "proxwarden init" or "proxwarden install".
 `;
 }

@@ -4,7 +4,7 @@ import { request } from 'undici';
 import * as z from 'zod';
 import { withDeadline } from '../../lib/util/clock.ts';
 import type { Kind } from './combination.ts';
-import type { Driver, InLab, Site } from './driver.ts';
+import type { Answers, Driver, InLab, Process, Site } from './driver.ts';
 import { until, type Patience } from './wait.ts';
 
 export type Params = Readonly<Record<string, string | number>>;
@@ -105,6 +105,16 @@ export class Cluster {
   root(node: string, command: string, inLab: InLab, input?: string): Promise<string> {
     this.#driver.log(`root@${node}# ${command}`);
     return this.#driver.root(node, command, inLab, input);
+  }
+
+  /** Starts the ProxWarden that is installed on a node; with `answers`, at a terminal. */
+  startOn(node: string, args: readonly string[], answers?: Answers): Process {
+    this.#driver.log(`root@${node}# proxwarden ${args.join(' ')}`);
+    return this.#driver.startOn(node, args, answers);
+  }
+
+  upload(node: string, file: string, path: string): Promise<void> {
+    return this.#driver.upload(node, file, path);
   }
 
   /** Reads from the API as root, through `via`, or else the node in the path, or else a node that is up. */

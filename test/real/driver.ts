@@ -83,6 +83,10 @@ export interface Driver {
   grantShell(): Promise<object>;
   /** Starts ProxWarden; with `answers`, at a terminal. */
   start(args: readonly string[], answers?: Answers): Process;
+  /** The same for the ProxWarden that is installed on a node, with that node's state. */
+  startOn(node: string, args: readonly string[], answers?: Answers): Process;
+  /** Copies a file of this machine to a real node. */
+  upload(node: string, file: string, path: string): Promise<void>;
   /** Stores the page that a running copy serves at `address`. */
   writePage(copy: Copy, address: string, text: string): Promise<void>;
   /** Makes a running copy write the next number to that page every second, until it stops. Its backups do not count on. */

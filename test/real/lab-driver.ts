@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { Prompter } from '../../lib/cli/terminal/prompt.ts';
 import { labDispatcher } from '../../lib/lab/dispatcher.ts';
 import type { WorldSpec } from '../../lib/lab/spec.ts';
-import type { LabRequest, LabResponse } from '../../lib/lab/types.ts';
+import { LabUnreachable, type LabRequest, type LabResponse } from '../../lib/lab/types.ts';
 import { VirtualClock } from '../../lib/lab/virtual-clock.ts';
 import { watchFiles } from '../scenarios/harness/files.ts';
 import { countingHex } from '../scenarios/harness/hex.ts';
@@ -75,11 +75,13 @@ export class LabDriver implements Driver {
   readonly #surroundings: Surroundings;
   readonly #runners = new Map<number, Runner>();
   readonly #start = this.clock.now();
+  /** For the nodes that are on. */
+  readonly #bootedAt = new Map<string, number>();
   #pid = 1000;
   #isClosed = false;
   readonly #loggedEvents = new Map<string, number>();
 
-  constructor(topology: Topology, combination: Combination = baseOf(LAB_SITE)) {
+  constructor(topology: Topology, combination: Combination = baseOf(LAB_SITE), runsOnNodes = false) {
     watchFiles();
     const { clock } = this;
     const names = topology === 'three' ? ['pve1', 'pve2', 'pve3'] : ['pve1', 'pve2'];
@@ -101,8 +103,12 @@ export class LabDriver implements Driver {
     // The lab has only the storages that this combination needs.
     this.site = withStorages({ ...site, combinations: [] }, combination);
     writeFileSync(this.site.passwordFile, PASSWORD, { mode: 0o600 });
-    const nas = { id: 'nas', content: ['backup', 'vztmpl', 'rootdir', 'images'], shared: true };
+    const content = [...(runsOnNodes ? [] : ['backup']), 'vztmpl', 'rootdir', 'images'];
+    const nas = { id: 'nas', content, shared: true };
     const storages = [
+      ...(runsOnNodes ? site.nodes : []).map(({ name, address }) => {
+        return { id: `pbs-${name}`, type: 'pbs', content: ['backup'], export: name, server: address };
+      }),
       { id: 'local', content: ['rootdir', 'images'] },
       { id: 'local-lvm', type: 'lvmthin', content: ['rootdir', 'images'] },
       isStandalone ? { ...nas, export: 'nas' } : nas,
@@ -136,9 +142,16 @@ export class LabDriver implements Driver {
       clock,
       (origin) => labs.nodeAt(new URL(origin).hostname),
     );
-    this.devices = new Devices(async (node, state) =>
-      state === 'on' ? labs.of(node).revive(node) : labs.of(node).kill(node),
-    );
+    this.devices = new Devices(async (node, state) => {
+      if (state === 'on') {
+        this.#bootedAt.set(node, this.#bootedAt.get(node) ?? clock.now());
+        return labs.of(node).revive(node);
+      }
+      this.#bootedAt.delete(node);
+      for (const runner of this.#runners.values()) if (runner.node === node) runner.die();
+      return labs.of(node).kill(node);
+    });
+    for (const name of names) this.#bootedAt.set(name, 0);
     this.#surroundings = {
       clock,
       labs,
@@ -151,12 +164,12 @@ export class LabDriver implements Driver {
       certificatesEnd: clock.now() + YEAR_MS,
       hex: countingHex(7),
       runnerAt: world.runnerAt,
-      bootOf: () => 0,
+      bootOf: ({ name }) => this.#bootedAt.get(name) ?? 0,
       realOwners: false,
       isAlive: (pid) => this.#runners.has(pid),
-      detach: (args, variables) => {
-        const places = ['inventory', 'state'].flatMap((name) => [`--${name}`, join(this.directory, name)]);
-        this.#launch([...args, ...places], undefined, variables);
+      detach: (args, variables, who) => {
+        const node = names.includes(who) ? who : null;
+        this.#launch([...args, ...this.#directoryFlags(node)], undefined, variables, node);
       },
     };
     for (const lab of labs.all) lab.onChange(() => this.#observe());
@@ -184,6 +197,25 @@ export class LabDriver implements Driver {
 
   start(args: readonly string[], answers?: Answers): Process {
     return this.#launch(args, answers, {});
+  }
+
+  startOn(node: string, args: readonly string[], answers?: Answers): Process {
+    if (this.#bootedAt.has(node))
+      return this.#launch([...args, ...this.#directoryFlags(node)], answers, {}, node);
+    return {
+      ended: Promise.resolve({ code: null, stdout: '', output: '' }),
+      output: () => '',
+      kill: () => undefined,
+    };
+  }
+
+  upload(): Promise<void> {
+    return Promise.reject(new Error('the nodes of the lab have no files'));
+  }
+
+  #directoryFlags(node: string | null): string[] {
+    const state = node === null ? 'state' : `state-${node}`;
+    return ['--inventory', join(this.directory, 'inventory'), '--state', join(this.directory, state)];
   }
 
   async writePage({ node, vmid }: Copy, host: string, body: string): Promise<void> {
@@ -238,9 +270,20 @@ export class LabDriver implements Driver {
       );
   }
 
-  #launch(argv: readonly string[], answers: Answers | undefined, env: Record<string, string>): Process {
+  #launch(
+    argv: readonly string[],
+    answers: Answers | undefined,
+    env: Record<string, string>,
+    node: string | null = null,
+  ): Process {
     const { clock, devices } = this;
-    const runner = new Runner({ name: 'a', pid: ++this.#pid, command: argv.join(' '), clock });
+    const runner = new Runner({
+      name: node ?? 'a',
+      standalone: node,
+      pid: ++this.#pid,
+      command: argv.join(' '),
+      clock,
+    });
     this.#runners.set(runner.pid, runner);
     let [stdout, output] = ['', ''];
     const print = (text: string): void => {
@@ -250,6 +293,7 @@ export class LabDriver implements Driver {
     };
     const handle = async (_node: string, { path, body }: LabRequest): Promise<LabResponse> => {
       if (runner.dead) await runner.alive(Promise.resolve());
+      if (node !== null && this.observer.isDisconnected(node)) throw new LabUnreachable(DEVICES, 'timeout');
       return { status: 200, statusText: 'OK', headers: {}, body: await devices.handle(path, body) };
     };
     const { signal } = new AbortController();

@@ -16,7 +16,7 @@ const isSelected = (label: string): boolean =>
 for (const variant of await loadVariants(LAB_SITE)) {
   if (!isSelected(variant.label)) continue;
   test(`sequence ${variant.label}`, async (t) => {
-    const driver = new LabDriver(variant.topology, variant.combination);
+    const driver = new LabDriver(variant.topology, variant.combination, variant.sequence.options.runsOnNodes);
     t.after(() => {
       if (process.env['SHOW'] !== undefined) console.log(driver.transcript.join('\n'));
       driver.close();

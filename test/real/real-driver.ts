@@ -127,6 +127,17 @@ export class RealDriver implements Driver {
     return startProcess([this.#program, ...args], { directory: this.directory, answers, log });
   }
 
+  startOn(node: string, args: readonly string[], answers?: Answers): Process {
+    const log = (text: string): void => this.log(text.replaceAll(/^/gm, '  '));
+    const command = `NO_COLOR=1 proxwarden ${args.map(shellQuote).join(' ')}`;
+    const line = this.#ssh.commandLine(node, command, answers !== undefined);
+    return startProcess(line, { directory: this.directory, answers, log });
+  }
+
+  upload(node: string, file: string, path: string): Promise<void> {
+    return this.#ssh.upload(node, file, path);
+  }
+
   writePage(copy: Copy, _address: string, text: string): Promise<void> {
     return this.#runIn(copy, this.#replacePage(shellQuote(text)));
   }

@@ -51,6 +51,8 @@ interface Options {
   readonly everyCombination?: true;
   /** On real nodes, runs only if a word selects it: it is slow, or leaves a cluster that must be rebuilt. */
   readonly onlyByName?: boolean;
+  /** ProxWarden and a backup server run on each stand-alone node. The lab then has no other backup storage. */
+  readonly runsOnNodes?: true;
   /** The cluster cannot be reset afterwards, so the run ends. */
   readonly removesNode?: true;
 }

@@ -31,6 +31,19 @@ export class Ssh {
     return stdout.trimEnd();
   }
 
+  async upload(node: string, file: string, path: string): Promise<void> {
+    const $ = sh({ env: this.#env, timeoutMs: COMMAND_MS });
+    const { failure } = await $`ssh ${this.#arguments(node, `cat >${shellQuote(path)}`)} <${file}`;
+    if (failure !== null) throw new Error(`copying ${file} to ${node}: ${failure}`);
+  }
+
+  /** The command line that runs `command` on the node, for a caller that starts the process itself. */
+  commandLine(node: string, command: string, hasTerminal: boolean): string[] {
+    const variables = Object.entries(this.#env).map(([name, value]) => `${name}=${value}`);
+    const args = this.#arguments(node, command).map((word) => (hasTerminal && word === '-T' ? '-tt' : word));
+    return ['env', ...variables, 'ssh', ...args];
+  }
+
   /** Passes each line of the command's output to `onLine`, until the connection ends or `signal` aborts. */
   async stream(
     node: string,
