@@ -1,4 +1,5 @@
 /** Reads everything that a run needs into one serialisable value. Read-only. */
+import { isHostDown } from '../decide/backups/storages.ts';
 import type { Assessment } from '../decide/decision-input.ts';
 import { trackedClusters } from '../decide/copies/removed-guests.ts';
 import type { ClusterView, Observation, ProbeResult } from '../model/cluster/observation.ts';
@@ -310,13 +311,13 @@ async function refreshStaleViews(
           before.nodes.find(({ name }) => name === node.name),
         ),
       );
-      for (const storage of view.storages)
-        if (
-          before.storages.some(
-            (candidate) => candidate.storage === storage.storage && candidate.reservesVmDisks === true,
-          )
-        )
-          storage.reservesVmDisks = true;
+      for (const storage of view.storages) {
+        const earlier = before.storages.filter((candidate) => candidate.storage === storage.storage);
+        if (earlier.some(({ reservesVmDisks }) => reservesVmDisks === true)) storage.reservesVmDisks = true;
+        const host = earlier.find(({ node }) => node === storage.node)?.host;
+        if (host !== undefined) storage.host = host;
+        if (isHostDown(storage, observation.clusters)) storage.active = false;
+      }
       observation.clusters[before.cluster] = {
         ...view,
         nodes,

@@ -126,6 +126,8 @@ export interface PveReads {
 
   /** Measured at the call, unlike the cluster's list; null: the storage is not active. */
   storageStatus(node: string, storage: string, options?: CallOptions): Promise<StorageStatus | null>;
+  /** Activates this storage alone. `storageStatus` waits for every storage of the node, including one that has failed. */
+  activateStorage(node: string, storage: string, options?: CallOptions): Promise<void>;
   /** Disks of a guest on a storage, whether a config names them or not. Needs Datastore.Audit. */
   volumes(node: string, storage: string, vmid: number, options?: CallOptions): Promise<Volume[]>;
   backups(node: string, storage: string, options?: CallOptions & { vmid?: number }): Promise<BackupView[]>;

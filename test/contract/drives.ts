@@ -243,6 +243,7 @@ export const DRIVES: {
       }),
   ],
   storageStatus: [(api) => api.storageStatus('pve1', 'local')],
+  activateStorage: [(api) => api.activateStorage('pve1', 'local')],
   volumes: [(api) => api.volumes('pve1', 'local', 101)],
   powerNode: [(api) => api.powerNode('pve1', 'reboot'), (api) => api.powerNode('pve1', 'shutdown')],
   setOnbootDelay: [(api) => api.setOnbootDelay('pve1', 120), (api) => api.setOnbootDelay('pve1', 0)],

@@ -92,12 +92,17 @@ export class BackupServers {
     return null;
   }
 
-  /** Throws if the storage cannot be activated. For an unresponsive server, it throws only after a timeout. */
-  async demandActive(storage: StorageSpec, cut: boolean): Promise<void> {
+  /** Like `activation`. For an unresponsive server, the error comes only after a timeout. */
+  async awaitActivation(storage: StorageSpec, cut: boolean): Promise<string | null> {
     const problem = this.activation(storage, cut);
-    if (problem === null) return;
-    if (problem.includes('timed out')) await this.#core.sleep(SILENCE_MS.list);
-    throw new ApiError(500, problem);
+    if (problem?.includes('timed out') === true) await this.#core.sleep(SILENCE_MS.list);
+    return problem;
+  }
+
+  /** Throws if the storage cannot be activated. */
+  async demandActive(storage: StorageSpec, cut: boolean): Promise<void> {
+    const problem = await this.awaitActivation(storage, cut);
+    if (problem !== null) throw new ApiError(500, problem);
   }
 
   /** Throws if listing the server's backups would fail. */

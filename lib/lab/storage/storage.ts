@@ -169,6 +169,12 @@ export class Storages {
     else if (cut) throw new ApiError(500, `storage '${storage.id}' is not online`);
   }
 
+  /** The status of any one storage activates all storages of the node, and so waits for each silent backup server. */
+  async awaitSilentServers(node: string): Promise<void> {
+    for (const storage of this.on(node).filter(isPbs))
+      await this.servers.awaitActivation(storage, this.isCut(storage, node));
+  }
+
   unmount(id: string, node?: string): void {
     this.#unmounted.set(node === undefined ? id : `${id}@${node}`, this.#core.now());
     this.#core.event(`storage ${id}: out of reach${node === undefined ? '' : ` of ${node}`}`);

@@ -32,12 +32,12 @@ const MAX_NODES_TRIED = 3;
  * so ProxWarden waits.
  */
 const SLOW_LISTING_TIMEOUT_MS = 60_000;
-const STATUS_TIMEOUT_MS = 5_000;
+const ACTIVATION_TIMEOUT_MS = 5_000;
 /** The start of a task and the time of its backup come from the same clock, and may differ by this much. */
 const TASK_SLACK_MS = 5_000;
 
 export interface BackupStorageInput {
-  readonly api: Pick<PveReads, 'backups' | 'archivedConfig' | 'runningTasks' | 'storageStatus'> & {
+  readonly api: Pick<PveReads, 'backups' | 'archivedConfig' | 'runningTasks' | 'activateStorage'> & {
     readonly inspect: Pick<PveReads['inspect'], 'storages' | 'nodeTime'>;
   };
   readonly view: ClusterView;
@@ -110,7 +110,7 @@ export async function readBackupStorage(input: BackupStorageInput): Promise<Back
 
 /**
  * The nodes on which the storage does not hang; on the others it becomes inactive. A listing may take a minute on a
- * storage that works, but its status comes at once. Throws PveError if it hangs on all.
+ * storage that works, but it is activated at once. Throws PveError if it hangs on all.
  */
 async function withoutHungNodes(
   { api, view, storage, signal }: BackupStorageInput,
@@ -119,7 +119,7 @@ async function withoutHungNodes(
   const results = await Promise.all(
     nodes.slice(0, MAX_NODES_TRIED).map(async (node) => {
       try {
-        await api.storageStatus(node, storage, { signal, timeoutMs: STATUS_TIMEOUT_MS });
+        await api.activateStorage(node, storage, { signal, timeoutMs: ACTIVATION_TIMEOUT_MS });
       } catch (error) {
         rethrowUnlessRequestFailed(error, signal);
         if (isNoResponse(error)) return { node, error };

@@ -17,7 +17,14 @@ const RUNNING_MAX = 200;
 
 type Methods = Pick<
   PveApi,
-  'storageStatus' | 'volumes' | 'backups' | 'protectBackup' | 'noteBackup' | 'deleteBackup' | 'runningTasks'
+  | 'storageStatus'
+  | 'activateStorage'
+  | 'volumes'
+  | 'backups'
+  | 'protectBackup'
+  | 'noteBackup'
+  | 'deleteBackup'
+  | 'runningTasks'
 >;
 
 /** `self`: the reading token or user, as UPIDs name it. */
@@ -32,6 +39,12 @@ export function storageMethods(
       const call = getCall(`reading the free space of ${storage} on ${node}`, node, url);
       const { active, type, total, used } = await read(call, StorageStatusReply, callOptions);
       return active && total > 0 ? { type, total, used } : null;
+    },
+    /** Backup storages have few snippets or none, so listing those costs only the activation. */
+    async activateStorage(node, storage, callOptions) {
+      const url = path('nodes', node, 'storage', storage, 'content');
+      const call = getCall(`activating ${storage} on ${node}`, node, url, { content: 'snippets' });
+      await read(call, z.unknown(), callOptions);
     },
     /**
      * `content` is not set: an orphan counts as `images`, or as `rootdir` while a config of its vmid names it elsewhere

@@ -65,7 +65,7 @@ class Store {
         return archived;
       },
       runningTasks: async () => this.tasks,
-      storageStatus: async () => null,
+      activateStorage: async () => undefined,
       inspect: {
         storages: async () => [PBS],
         nodeTime: async (node) => NOW + (this.ahead.get(node) ?? 0),

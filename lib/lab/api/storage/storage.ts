@@ -82,9 +82,10 @@ function list({ world, caller, node, params }: Call): unknown {
     });
 }
 
-function status({ world, node, params }: Call): unknown {
+async function status({ world, node, params }: Call): Promise<unknown> {
   const storage = world.storages.find(params.must('storage'));
   if (storage === undefined) throw parameterError({ storage: 'No such storage.' });
+  await world.storages.awaitSilentServers(node);
   if (storage.nodes !== undefined && !storage.nodes.includes(node))
     return {
       type: storage.type ?? 'dir',

@@ -1,0 +1,15 @@
+- cron
+- kill pve1
+- expect at most 999 reads
+- cron 3
+- expect no reads of /storage\/pbs\d\/status/
+- 99 times /pbs2\/content/ waits 4s
+- run fence confirm attic/pve1
+- cron
+- expect running web on pve2
+- expect said /would be lost if pve2 failed/
+- no faults
+- revive pve1
+- wait 1m
+- cron 3
+- expect 1 calls of /POST .nodes.pve2.vzdump .*storage=pbs1/
