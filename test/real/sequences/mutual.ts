@@ -125,6 +125,8 @@ async function setUp(t: Context, guests: readonly Guest[]): Promise<Pair> {
         async () => (await hasOnboot()) === (guest.name === 'dns'),
       );
     }
+    // Each instance must have seen that, before it may rely on it.
+    await t.sleep(HOLD_SECONDS);
     await untilProtected(t, guests.map(({ name }) => name).toSorted());
   });
   return { devicesUrl, configure };
