@@ -149,8 +149,10 @@ async function offerFixes({ diagnosis }: SetupDiagnosis, { context, run }: Guide
   const { invocation, log } = context;
   const unfixed: string[] = [];
   const fixes = new Set<string>();
-  // The closing lines report a missing alert target.
-  const problems = diagnosis.findings.filter(({ id, level }) => level !== 'note' && id !== 'notify-none');
+  // The closing lines report a missing alert target, and the command for the other node of a mutual pair.
+  const problems = diagnosis.findings.filter(
+    ({ id, level }) => level !== 'note' && id !== 'notify-none' && id !== 'instance-silent',
+  );
   for (const group of groupedFindings(problems)) {
     const commands = group.flatMap((finding) => finding.commands);
     const [first] = group;
@@ -168,7 +170,7 @@ async function offerFixes({ diagnosis }: SetupDiagnosis, { context, run }: Guide
     for (const command of fixes) await runAsOwner(context.stateDir, () => run(command.split(' ').slice(1)));
   if (unfixed.length > 0) {
     log('\nAction required (`proxwarden doctor` shows the fixes):');
-    for (const line of unfixed) log(line);
+    for (const line of new Set(unfixed)) log(line);
   }
   return isAgreed;
 }
