@@ -98,9 +98,9 @@ test('a node lists the containers and VMs that have any interface on the network
   }
   const child = spawn('bash', [LIST_COPIES], { env: { PATH: process.env['PATH'], ROOT: root } });
   t.after(() => child.kill());
-  const [line]: unknown[] = await once(createInterface(child.stdout), 'line');
+  const lines: unknown[] = await once(createInterface(child.stdout), 'line');
   assert.match(
-    String(line),
+    String(lines[0]),
     new RegExp(`^\\d{16} 101,container,ct101,A,B 102,container,ct102,A,B 201,vm,vm201,${MAC}$`),
   );
 });
