@@ -26,6 +26,7 @@ import { fullStorageText } from '../../decide/health/stalled-vm.ts';
 import { blockOlderCopies } from './unreachable-copies.ts';
 import { reinstateOriginal } from './reinstate.ts';
 import { withLastBackupAdvice } from '../backup/last-backup-advice.ts';
+import { setConfig } from '../operation/read-back.ts';
 
 /** How long the guest OS has to shut down. A VM may run more services, and may be installing updates. */
 const SHUTDOWN_SECONDS = { lxc: 60, qemu: 180 } as const;
@@ -203,7 +204,14 @@ export async function restartSource(
   if (!op.data.weStopped) return `${guestLabel(action.from)} on ${node} is back in its previous state`;
   const copy = await reinstateOriginal(context, api, action);
   await blockOlderCopies(context, copy);
-  return startCurrentCopy(context, record, api, { copy, ranHere: true });
+  try {
+    return await startCurrentCopy(context, record, api, { copy, ranHere: true });
+  } catch (error) {
+    // What may not start now must not start at boot either, and its onboot would block the other copy.
+    if (error instanceof BlockedError && op.data.onboot === true)
+      await setConfig(context, api, action.from, { onboot: false });
+    throw error;
+  }
 }
 
 /**

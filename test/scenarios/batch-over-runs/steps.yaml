@@ -3,7 +3,7 @@
 - kill pve1
 - cron 2
 - wait 50s
-- doom 11 calls
+- doom 8 calls
 - run check-and-failover &
 - wait 40s
 - cron

@@ -2,7 +2,7 @@
 - kill pve1
 - wait 30s
 - cron 2
-- doom 7 calls
+- doom 6 calls
 - cron
 - wait 60m
 - break web

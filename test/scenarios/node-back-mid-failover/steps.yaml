@@ -2,7 +2,7 @@
 - wait 20s
 - kill pve1
 - cron 2
-- doom 7 calls
+- doom 6 calls
 - cron
 - expect exit killed
 - plug pve1 on

@@ -2,7 +2,7 @@
 - wait 20s
 - kill pve1
 - cron 2
-- doom 2 calls
+- doom 1 calls
 - cron
 - expect exit killed
 - expect onboot 101 off

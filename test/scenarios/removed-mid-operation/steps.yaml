@@ -2,7 +2,7 @@
 - wait 20s
 - kill pve1
 - cron 2
-- doom 9 calls
+- doom 8 calls
 - cron
 - expect exit killed
 - inventory without.yaml

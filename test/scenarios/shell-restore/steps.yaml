@@ -2,7 +2,7 @@
 - wait 20s
 - kill pve1
 - cron 2
-- doom 5 calls
+- doom 4 calls
 - cron
 - cron
 - expect exit 0
