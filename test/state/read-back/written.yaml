@@ -87,9 +87,9 @@
 'restart: stop': backup-storage-full
 'restart: verify': backup-storage-full
 'restore: restore': restore-damaged
-'restore: start': lib/act/copy/manual-restore.ts
-'restore: undo: copy': lib/act/copy/manual-restore.ts
-'restore: verify': lib/act/copy/manual-restore.ts
+'restore: start': lib/act/copy/restore/manual-restore.ts
+'restore: undo: copy': lib/act/copy/restore/manual-restore.ts
+'restore: verify': lib/act/copy/restore/manual-restore.ts
 'standby: delete CT *': standby-tested
 'standby: read back': standby
 'standby: restore': standby
