@@ -8,6 +8,7 @@ import { visit, type Visit } from './clinic.ts';
 import { FAULTS } from './faults.ts';
 import { small, withHoldOn } from './plants.ts';
 import { WORLDS } from './worlds.ts';
+import { BOOT_PRICES } from '../../lib/features/doctor/decide/cluster/mutual-boot.ts';
 
 /** The ids of warnings and failures, without notes. */
 function found({ diagnosis }: Visit): FindingId[] {
@@ -63,7 +64,8 @@ describe('doctor reports notes, and faults that need a separate setup', () => {
   test('every finding has a test', () => {
     const tested = new Set<string>([
       ...BOOT_RISKS,
-      // These need two instances: see the scenario mutual-commands.
+      // These need two instances: see the scenarios mutual-boot-phone and mutual-commands.
+      ...BOOT_PRICES,
       'instance-none',
       'instance-silent',
       'inventory-differs',

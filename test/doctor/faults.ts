@@ -125,11 +125,6 @@ export const FAULTS: readonly Fault[] = [
     'standby-right',
   ],
   [
-    'standby-behind',
-    (p) => entry(p, 'ct2', 'standby: { node: pve3, maxDailyWrites: 1MiB }'),
-    'standby-right',
-  ],
-  [
     'standby-touched',
     (p) => {
       const touched = standbyOf('ct4', { vmid: 999_100_104, kept: 'somebody has started it' });

@@ -3,21 +3,7 @@ import { onBackupServer, withFrequentJob } from './frequent.ts';
 import { emptyGuestState } from '../../lib/model/state/empty-state.ts';
 import { healthyInventory, healthyWorld } from './clinic.ts';
 import { GUESTS } from './guests.ts';
-import {
-  dead,
-  entry,
-  extra,
-  fs,
-  pin,
-  reply,
-  rights,
-  saved,
-  small,
-  trap,
-  withShell,
-  yaml,
-  type Fault,
-} from './plants.ts';
+import { dead, entry, extra, fs, pin, reply, rights, saved, small, trap, withShell, yaml, type Fault } from './plants.ts';
 import { twins } from './twins.ts';
 
 /** Times of four runs, `seconds` apart. */
@@ -29,6 +15,12 @@ function runs(seconds: number): number[] {
 export const WORLDS: readonly Fault[] = [
   ['backup-more-often', (p) => saved(p)],
   ['backup-five-minutes', onBackupServer],
+  [
+    'standby-behind',
+    (p) => entry(p, 'ct2', 'standby: { node: pve3, maxDailyWrites: 1MiB }'),
+    'standby-right',
+    'standby-saved',
+  ],
   ['backup-gap', (p) => withFrequentJob(p, { ages: [40, 45] })],
   [
     'backup-job-costly',
