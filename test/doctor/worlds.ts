@@ -3,7 +3,21 @@ import { onBackupServer, withFrequentJob } from './frequent.ts';
 import { emptyGuestState } from '../../lib/model/state/empty-state.ts';
 import { healthyInventory, healthyWorld } from './clinic.ts';
 import { GUESTS } from './guests.ts';
-import { dead, entry, extra, fs, pin, reply, rights, saved, small, trap, withShell, yaml, type Fault } from './plants.ts';
+import {
+  dead,
+  entry,
+  extra,
+  fs,
+  pin,
+  reply,
+  rights,
+  saved,
+  small,
+  trap,
+  withShell,
+  yaml,
+  type Fault,
+} from './plants.ts';
 import { twins } from './twins.ts';
 
 /** Times of four runs, `seconds` apart. */

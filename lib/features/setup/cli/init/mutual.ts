@@ -90,9 +90,12 @@ async function chooseKeptGuests(
   const connections = await Promise.all(
     nodes.map(async (node) => ({ ...node, ...(await connectCluster(node.cluster, invocation)) })),
   );
-  const proposed = await findEssentialGuests(open, connections, invocation).finally(() =>
-    Promise.all(connections.map(({ api }) => api.close())),
-  );
+  let proposed: Awaited<ReturnType<typeof findEssentialGuests>>;
+  try {
+    proposed = await findEssentialGuests(open, connections, invocation);
+  } finally {
+    await Promise.all(connections.map(({ api }) => api.close()));
+  }
   log(
     '\nA router or a name server should start without waiting. Such a guest can keep onboot=1, with `returnRisk: accepted`. It then runs twice if its node boots after its failover, until ProxWarden stops the old copy.',
   );
