@@ -163,7 +163,7 @@ function isThere({ lab }: Stage, { vmid, node }: Purpose): boolean {
 
 for (const [what, [trouble, ...names]] of Object.entries(TROUBLES))
   for (const name of names)
-    test(`${name} is kept if ${what} just before the deletion`, async () => {
+    test(`${name} is kept${trouble === backsItUp ? ' for the time being' : ''} if ${what} just before the deletion`, async () => {
       const purpose: Purpose = PURPOSES[name];
       const { vmid, node, before, removes } = purpose;
       const stage = stageFor(purpose);
@@ -183,7 +183,10 @@ for (const [what, [trouble, ...names]] of Object.entries(TROUBLES))
         });
         await play(stage, removes);
         assert.ok(happened, stage.log.text());
-        assert.ok(isThere(stage, purpose), stage.log.text());
+        // A deletion may wait for a short backup, but never interrupts it.
+        const afterBackup = new RegExp(`CT ${vmid} \\S+ backed up to [^]*CT ${vmid} \\S+ destroyed`);
+        const hasWaited = trouble === backsItUp && afterBackup.test(stage.log.recent());
+        assert.ok(isThere(stage, purpose) || hasWaited, stage.log.text());
       } finally {
         stage.close();
       }
