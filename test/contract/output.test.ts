@@ -54,6 +54,7 @@ const SCENARIOS = [
   'same-vmid-and-back',
   'standby',
   'standby-refresh',
+  'standby-stays-in-pool',
   'standby-tested',
   'stopped-by-hand',
   'thin-pool-nearly-full',
