@@ -130,7 +130,8 @@ for (const [layer, order] of Object.entries(FOLDERS))
   });
 
 test('outside the lab, no imports form a cycle', () => {
-  let rest = IMPORTS.filter(({ from }) => partOf(from) !== 'lab');
+  // A comment may quote the import of its own file.
+  let rest = IMPORTS.filter(({ from, to }) => partOf(from) !== 'lab' && from !== to);
   for (let before = Infinity; rest.length < before;) {
     before = rest.length;
     const [importing, imported] = [new Set(rest.map(({ from }) => from)), new Set(rest.map(({ to }) => to))];
