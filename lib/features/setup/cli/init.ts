@@ -58,7 +58,9 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
       args.auto ||
       (args.pair ?? args.peer ?? args.cluster ?? args.endpoint[0]) !== undefined
     )
-      throw new InputError('--frequent-backups is a separate step for the whole inventory: run it by itself');
+      throw new InputError(
+        '--frequent-backups applies to the whole inventory and cannot be combined with these flags; run `proxwarden init --frequent-backups`',
+      );
     await (await import('./init/frequent-backups.ts')).setUpFrequentBackups(context, args.print);
     if (!args.print) await tellPeer();
     return EXIT.ok;
