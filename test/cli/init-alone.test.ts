@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { init } from '../../lib/features/setup/cli/init/init.ts';
-import { offerPairSetup, setUpPair } from '../../lib/features/setup/cli/init/pair.ts';
+import { offerPairSetup, setUpPair } from '../../lib/features/setup/cli/init/pair/pair.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
 import { inProcess } from '../e2e/in-process.ts';
 import { told } from '../e2e/stage.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { init } from '../../lib/features/setup/cli/init/init.ts';
-import { obtainLogin } from '../../lib/features/setup/cli/init/login.ts';
+import { obtainLogin } from '../../lib/features/setup/cli/init/connect/login.ts';
 import { InputError } from '../../lib/util/errors.ts';
 import { inProcess } from '../e2e/in-process.ts';
 import { tempFolder } from '../observe/probe-helpers.ts';

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { chmodSync, chownSync, existsSync, mkdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { updateClusterPrivileges } from '../../lib/features/setup/cli/init/update-privileges.ts';
+import { updateClusterPrivileges } from '../../lib/features/setup/cli/init/access/update-privileges.ts';
 import { init } from '../../lib/features/setup/cli/init/init.ts';
 import { uninstallFromCluster } from '../../lib/features/setup/cli/uninstall-cluster.ts';
 import { BlockedError, InputError } from '../../lib/util/errors.ts';

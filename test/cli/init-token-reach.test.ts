@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runDiagnosis } from '../../lib/features/doctor/cli/diagnose.ts';
 import { init } from '../../lib/features/setup/cli/init/init.ts';
-import { updateClusterPrivileges } from '../../lib/features/setup/cli/init/update-privileges.ts';
+import { updateClusterPrivileges } from '../../lib/features/setup/cli/init/access/update-privileges.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
 import { rootStage } from './init-stage-root.ts';
 

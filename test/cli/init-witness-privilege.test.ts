@@ -7,7 +7,7 @@ import { init } from '../../lib/features/setup/cli/init/init.ts';
 import {
   missingPrivilegeCommands,
   updateClusterPrivileges,
-} from '../../lib/features/setup/cli/init/update-privileges.ts';
+} from '../../lib/features/setup/cli/init/access/update-privileges.ts';
 import { rootStage } from './init-stage-root.ts';
 
 const plug = (host: string): unknown => ({ fence: [{ shelly: { host, gen: 2 } }] });

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { text as readText } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
-import { offerAlertTarget } from '../../lib/features/setup/cli/init/alerts.ts';
+import { offerAlertTarget } from '../../lib/features/setup/cli/init/devices/alerts.ts';
 import { init } from '../../lib/features/setup/cli/init/init.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
 import { readSecret } from '../../lib/inventory/secrets.ts';

@@ -7,8 +7,8 @@ import type { Invocation } from '../../../cli/command.ts';
 import type { Io } from '../../../cli/terminal/io.ts';
 import { toJson } from '../../../tell/formats/json.ts';
 import { init } from './init/init.ts';
-import { tellOtherNode } from './init/mutual.ts';
-import { offerPairSetup, setUpPair } from './init/pair.ts';
+import { tellOtherNode } from './init/pair/mutual.ts';
+import { offerPairSetup, setUpPair } from './init/pair/pair.ts';
 import type { InitContext, InitFlags } from './init/types.ts';
 import { installBootHold } from './init/boot-hold.ts';
 import {
@@ -16,7 +16,7 @@ import {
   initialSetupCommands,
   missingPrivilegeCommands,
   updateClusterPrivileges,
-} from './init/update-privileges.ts';
+} from './init/access/update-privileges.ts';
 import { enableAutoFailover } from './init/enable-auto.ts';
 import { initDirectories } from './init/directories.ts';
 import { existingInventory, writeSchemaFile } from './init/inventory-file.ts';
@@ -61,7 +61,7 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
       throw new InputError(
         '--frequent-backups applies to the whole inventory and cannot be combined with these flags; run `proxwarden init --frequent-backups`',
       );
-    await (await import('./init/frequent-backups.ts')).setUpFrequentBackups(context, args.print);
+    await (await import('./init/backups/frequent-backups.ts')).setUpFrequentBackups(context, args.print);
     if (!args.print) await tellPeer();
     return EXIT.ok;
   }

@@ -20,7 +20,7 @@ import { listed } from '../../../util/text.ts';
 import { changeBootHold, manualStepLines } from './boot-hold.ts';
 import { connectCluster } from '../../../cli/connect.ts';
 import type { InitContext } from './init/types.ts';
-import { withRootClient } from './init/update-privileges.ts';
+import { withRootClient } from './init/access/update-privileges.ts';
 
 export interface UninstallContext extends Pick<InitContext, 'asker' | 'invocation' | 'stateDir' | 'log'> {
   readonly inventory: Inventory;

@@ -14,11 +14,11 @@ import { groupBy } from '../../../../util/lists.ts';
 import { counted, listed } from '../../../../util/text.ts';
 import { askYesNo } from '../../../../cli/terminal/prompt.ts';
 import { runDiagnosis } from '../../../doctor/cli/diagnose.ts';
-import { offerAlertTarget } from './alerts.ts';
+import { offerAlertTarget } from './devices/alerts.ts';
 import { editInventoryFile } from './inventory-file.ts';
-import { offerPairSetup } from './pair.ts';
-import { offerFrequentJob } from './frequent-backups.ts';
-import { offerPlugs } from './plugs.ts';
+import { offerPairSetup } from './pair/pair.ts';
+import { offerFrequentJob } from './backups/frequent-backups.ts';
+import { offerPlugs } from './devices/plugs.ts';
 import { offerBootHold } from './boot-hold.ts';
 import type { InitContext, InitResult } from './types.ts';
 

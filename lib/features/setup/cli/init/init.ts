@@ -17,15 +17,15 @@ import {
   offerNewNode,
   withStoragesOfOthers,
   type StandaloneNode,
-} from './standalone-nodes.ts';
-import { askForPeer, endpointFromFlag, resolveEndpoints } from './addresses.ts';
-import { offerBackupJob } from './backup-job.ts';
-import { draftBasis, makeContact, openClient, surveyContact, type Contact } from './contact.ts';
+} from './pair/standalone-nodes.ts';
+import { askForPeer, endpointFromFlag, resolveEndpoints } from './connect/addresses.ts';
+import { offerBackupJob } from './backups/backup-job.ts';
+import { draftBasis, makeContact, openClient, surveyContact, type Contact } from './connect/contact.ts';
 import { existingInventory, inventoryFileFor, assertNewEndpoints, writeNewFiles } from './inventory-file.ts';
 import { addNewGuests, findClusterByEndpoint } from './add-guests.ts';
-import { planTokens } from './privileges.ts';
-import { selectStorage } from './storage.ts';
-import { initTwoNodes } from './two-nodes.ts';
+import { planTokens } from './access/privileges.ts';
+import { selectStorage } from './backups/storage.ts';
+import { initTwoNodes } from './pair/two-nodes.ts';
 import type { InitContext, InitFlags, InitResult } from './types.ts';
 import { withRemoteStorages } from '../../inventory/edit-nodes.ts';
 

@@ -4,25 +4,25 @@
  */
 import { rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { InputError, InterruptedError } from '../../../../util/errors.ts';
-import { recordCreatedResources } from '../../install/privileges/created-resources.ts';
-import { applyPrivilegePlan, readAccessConfig } from '../../install/privileges/apply.ts';
+import { InputError, InterruptedError } from '../../../../../util/errors.ts';
+import { recordCreatedResources } from '../../../install/privileges/created-resources.ts';
+import { applyPrivilegePlan, readAccessConfig } from '../../../install/privileges/apply.ts';
 import {
   extendsExistingAccess,
   isEmptyPrivilegePlan,
   planPrivileges,
   type PrivilegePlan,
-} from '../../install/privileges/plan.ts';
-import { privilegePlanText } from '../../install/privileges/text.ts';
-import { zonesInUse } from '../../observe/sdn-zones.ts';
-import type { OptionalRoles } from '../../../../model/cluster/roles.ts';
-import type { PveApi } from '../../../../pve/api.ts';
-import { registerSecret } from '../../../../util/redact.ts';
-import { runAsOwner } from '../../../../state/directory/owner.ts';
-import { groupBy } from '../../../../util/lists.ts';
-import { listed, plainText } from '../../../../util/text.ts';
-import { rewriteFile } from '../../../../util/write-file.ts';
-import { askYesNo } from '../../../../cli/terminal/prompt.ts';
+} from '../../../install/privileges/plan.ts';
+import { privilegePlanText } from '../../../install/privileges/text.ts';
+import { zonesInUse } from '../../../observe/sdn-zones.ts';
+import type { OptionalRoles } from '../../../../../model/cluster/roles.ts';
+import type { PveApi } from '../../../../../pve/api.ts';
+import { registerSecret } from '../../../../../util/redact.ts';
+import { runAsOwner } from '../../../../../state/directory/owner.ts';
+import { groupBy } from '../../../../../util/lists.ts';
+import { listed, plainText } from '../../../../../util/text.ts';
+import { rewriteFile } from '../../../../../util/write-file.ts';
+import { askYesNo } from '../../../../../cli/terminal/prompt.ts';
 import {
   defaultTokenPath,
   freeTokenPath,
@@ -30,10 +30,10 @@ import {
   resolveTokenPath,
   reserveTokenFile,
 } from './token-file.ts';
-import type { InitLogin } from './login.ts';
+import type { InitLogin } from '../connect/login.ts';
 import { chooseTokenStorage, type ObtainedToken } from './token.ts';
-import type { InitContext } from './types.ts';
-import { withSpreadDisks } from '../../observe/spread-disks.ts';
+import type { InitContext } from '../types.ts';
+import { withSpreadDisks } from '../../../observe/spread-disks.ts';
 
 /** ProxWarden's user in the cluster. */
 export const PROXWARDEN_USER = 'proxwarden@pve';

@@ -1,13 +1,13 @@
 /** Sets up two stand-alone nodes in one run: their backup storages, tokens, backup jobs and inventory files. */
-import { askYesNo } from '../../../../cli/terminal/prompt.ts';
-import type { Inventory } from '../../../../model/inventory/inventory.ts';
-import type { PveApi } from '../../../../pve/api.ts';
-import { isLocalhost, isLoopback } from '../../../../util/address.ts';
-import { BlockedError, InputError } from '../../../../util/errors.ts';
-import { hostIn } from '../../../../util/url.ts';
-import { storageInstructions } from '../../install/pair-storage-text.ts';
-import { buildDraft, clusterNameOf } from '../../inventory/draft/build.ts';
-import type { DraftCanary, StorageChoice } from '../../inventory/draft/draft.ts';
+import { askYesNo } from '../../../../../cli/terminal/prompt.ts';
+import type { Inventory } from '../../../../../model/inventory/inventory.ts';
+import type { PveApi } from '../../../../../pve/api.ts';
+import { isLocalhost, isLoopback } from '../../../../../util/address.ts';
+import { BlockedError, InputError } from '../../../../../util/errors.ts';
+import { hostIn } from '../../../../../util/url.ts';
+import { storageInstructions } from '../../../install/pair-storage-text.ts';
+import { buildDraft, clusterNameOf } from '../../../inventory/draft/build.ts';
+import type { DraftCanary, StorageChoice } from '../../../inventory/draft/draft.ts';
 import {
   backupPlanOf,
   chooseTargets,
@@ -16,15 +16,15 @@ import {
   withRestoreStoragesOn,
   type Member,
   type Store,
-} from '../../inventory/draft/pair-storages.ts';
-import { chooseStorage, storagesOfChoice } from '../../inventory/draft/storages.ts';
-import { countReviewMarks, draftText } from '../../inventory/draft/text.ts';
-import { offerBackupJob } from './backup-job.ts';
-import { draftBasis, makeContact, openClient, surveyContact, type Contact } from './contact.ts';
-import { assertNewEndpoints, inventoryFileFor, writeNewFiles } from './inventory-file.ts';
-import { planTokens } from './privileges.ts';
-import type { ObtainedToken } from './token.ts';
-import type { InitContext, InitResult } from './types.ts';
+} from '../../../inventory/draft/pair-storages.ts';
+import { chooseStorage, storagesOfChoice } from '../../../inventory/draft/storages.ts';
+import { countReviewMarks, draftText } from '../../../inventory/draft/text.ts';
+import { offerBackupJob } from '../backups/backup-job.ts';
+import { draftBasis, makeContact, openClient, surveyContact, type Contact } from '../connect/contact.ts';
+import { assertNewEndpoints, inventoryFileFor, writeNewFiles } from '../inventory-file.ts';
+import { planTokens } from '../access/privileges.ts';
+import type { ObtainedToken } from '../access/token.ts';
+import type { InitContext, InitResult } from '../types.ts';
 
 interface Connection {
   readonly cluster: string;

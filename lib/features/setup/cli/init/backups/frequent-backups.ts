@@ -2,43 +2,43 @@
  * `init --frequent-backups`: sets up the five-minute job. The operator creates its namespace and storage entry, since
  * they need the backup server's secrets. `init` does the rest with root's password.
  */
-import { askYesNo } from '../../../../cli/terminal/prompt.ts';
-import { printOut } from '../../../../cli/terminal/print.ts';
-import { jobCommand } from '../../../../decide/backups/job-coverage.ts';
-import { FREQUENT_NAMESPACE, frequentStorageOf } from '../../../../model/cluster/frequent-storage.ts';
-import { aclCommand } from '../../../../model/cluster/roles.ts';
-import type { StorageDefinition } from '../../../../model/cluster/storage.ts';
-import type { Inventory } from '../../../../model/inventory/inventory.ts';
-import type { PveApi } from '../../../../pve/api.ts';
-import { runAsOwner } from '../../../../state/directory/owner.ts';
-import { toJson } from '../../../../tell/formats/json.ts';
-import { wrapText } from '../../../../tell/formats/wrap.ts';
+import { askYesNo } from '../../../../../cli/terminal/prompt.ts';
+import { printOut } from '../../../../../cli/terminal/print.ts';
+import { jobCommand } from '../../../../../decide/backups/job-coverage.ts';
+import { FREQUENT_NAMESPACE, frequentStorageOf } from '../../../../../model/cluster/frequent-storage.ts';
+import { aclCommand } from '../../../../../model/cluster/roles.ts';
+import type { StorageDefinition } from '../../../../../model/cluster/storage.ts';
+import type { Inventory } from '../../../../../model/inventory/inventory.ts';
+import type { PveApi } from '../../../../../pve/api.ts';
+import { runAsOwner } from '../../../../../state/directory/owner.ts';
+import { toJson } from '../../../../../tell/formats/json.ts';
+import { wrapText } from '../../../../../tell/formats/wrap.ts';
 import {
   BlockedError,
   InputError,
   messageOf,
   rethrowUnlessExpected,
   rethrowUnlessRequestFailed,
-} from '../../../../util/errors.ts';
-import { listed } from '../../../../util/text.ts';
-import { runDiagnosis } from '../../../doctor/cli/diagnose.ts';
+} from '../../../../../util/errors.ts';
+import { listed } from '../../../../../util/text.ts';
+import { runDiagnosis } from '../../../../doctor/cli/diagnose.ts';
 import {
   FREQUENT_COMMAND,
   frequentPlanRows,
   frequentStorageCommands,
-} from '../../../doctor/decide/backups/frequent-advice.ts';
+} from '../../../../doctor/decide/backups/frequent-advice.ts';
 import {
   planFrequentBackups,
   type ClusterPlan,
   type FrequentPlan,
-} from '../../../doctor/decide/backups/frequent-plan.ts';
-import { buildDoctorContext } from '../../../doctor/decide/context.ts';
-import type { DoctorFacts } from '../../../doctor/decide/facts.ts';
-import { existingInventory } from './inventory-file.ts';
+} from '../../../../doctor/decide/backups/frequent-plan.ts';
+import { buildDoctorContext } from '../../../../doctor/decide/context.ts';
+import type { DoctorFacts } from '../../../../doctor/decide/facts.ts';
+import { existingInventory } from '../inventory-file.ts';
 import { storageListInstructions, writeStorageLists } from './list-storages.ts';
-import { grantMissingPrivileges, PROXWARDEN_USER } from './privileges.ts';
-import type { InitContext } from './types.ts';
-import { storagesUsedIn, withRootClient } from './update-privileges.ts';
+import { grantMissingPrivileges, PROXWARDEN_USER } from '../access/privileges.ts';
+import type { InitContext } from '../types.ts';
+import { storagesUsedIn, withRootClient } from '../access/update-privileges.ts';
 
 const LABEL_WIDTH = 12;
 const QUESTION = 'Set up the five-minute job?';

@@ -1,10 +1,10 @@
 /** Chooses how `init` logs in to the cluster: with an existing token, or as root to create one. */
-import { InputError } from '../../../../util/errors.ts';
-import type { PveCredentials } from '../../../../pve/http/login.ts';
-import { registerSecret } from '../../../../util/redact.ts';
-import { readPasswordFile, ROOT_PAM } from '../root-password.ts';
-import { tokenFromReference, parseTokenInput, type TokenInput } from './token.ts';
-import type { InitContext } from './types.ts';
+import { InputError } from '../../../../../util/errors.ts';
+import type { PveCredentials } from '../../../../../pve/http/login.ts';
+import { registerSecret } from '../../../../../util/redact.ts';
+import { readPasswordFile, ROOT_PAM } from '../../root-password.ts';
+import { tokenFromReference, parseTokenInput, type TokenInput } from '../access/token.ts';
+import type { InitContext } from '../types.ts';
 
 /** If `token` is null, `init` logs in as root. The password is never stored. */
 export interface InitLogin {

@@ -5,11 +5,11 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type * as z from 'zod';
-import type { Runtime } from '../../../../model/runtime.ts';
-import { InputError } from '../../../../util/errors.ts';
-import { registerSecret } from '../../../../util/redact.ts';
-import { defaultTokenPath, writeTokenFile } from './token-file.ts';
-import type { InitContext, InitResult } from './types.ts';
+import type { Runtime } from '../../../../../model/runtime.ts';
+import { InputError } from '../../../../../util/errors.ts';
+import { registerSecret } from '../../../../../util/redact.ts';
+import { defaultTokenPath, writeTokenFile } from '../access/token-file.ts';
+import type { InitContext, InitResult } from '../types.ts';
 
 export interface DeviceEntry {
   /** Empty: the device needs no secret. */

@@ -5,15 +5,15 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { isAbsolute, resolve } from 'node:path';
-import { InputError } from '../../../../util/errors.ts';
-import { secretRef } from '../../../../inventory/schema/fields.ts';
-import { resolveInside } from '../../../../inventory/resolve/programs.ts';
-import { readSecret } from '../../../../inventory/secrets.ts';
-import { isToken } from '../../../../pve/http/login.ts';
-import { registerSecret } from '../../../../util/redact.ts';
-import { askYesNo, type Prompter } from '../../../../cli/terminal/prompt.ts';
+import { InputError } from '../../../../../util/errors.ts';
+import { secretRef } from '../../../../../inventory/schema/fields.ts';
+import { resolveInside } from '../../../../../inventory/resolve/programs.ts';
+import { readSecret } from '../../../../../inventory/secrets.ts';
+import { isToken } from '../../../../../pve/http/login.ts';
+import { registerSecret } from '../../../../../util/redact.ts';
+import { askYesNo, type Prompter } from '../../../../../cli/terminal/prompt.ts';
 import { freeTokenPath, fileContainsToken, resolveTokenPath, type TokenFile } from './token-file.ts';
-import type { InitContext } from './types.ts';
+import type { InitContext } from '../types.ts';
 
 export interface TokenInput {
   readonly value: string;

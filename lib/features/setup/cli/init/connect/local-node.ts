@@ -3,9 +3,9 @@ import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import type { Runtime } from '../../../../model/runtime.ts';
-import { CLUSTER_FS } from '../../../../state/directory/pmxcfs.ts';
-import { errnoOf } from '../../../../state/durable.ts';
+import type { Runtime } from '../../../../../model/runtime.ts';
+import { CLUSTER_FS } from '../../../../../state/directory/pmxcfs.ts';
+import { errnoOf } from '../../../../../state/durable.ts';
 
 const NODE_DIRECTORY = `${CLUSTER_FS}/local`;
 

@@ -1,12 +1,16 @@
 /** Chooses the storages of guests that a later `init` adds. A token sees only the storages on which it has privileges. */
-import { askYesNo } from '../../../../cli/terminal/prompt.ts';
-import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
-import { listed, plainText } from '../../../../util/text.ts';
-import type { Draft, SurveyedCluster } from '../../inventory/draft/draft.ts';
-import { storagesOfAddedGuests, storagesOfChoice, unseenStorages } from '../../inventory/draft/storages.ts';
-import { grantMissingPrivileges } from './privileges.ts';
-import type { InitContext } from './types.ts';
-import { storagesUsedIn, withRootClient } from './update-privileges.ts';
+import { askYesNo } from '../../../../../cli/terminal/prompt.ts';
+import type { Cluster, Inventory } from '../../../../../model/inventory/inventory.ts';
+import { listed, plainText } from '../../../../../util/text.ts';
+import type { Draft, SurveyedCluster } from '../../../inventory/draft/draft.ts';
+import {
+  storagesOfAddedGuests,
+  storagesOfChoice,
+  unseenStorages,
+} from '../../../inventory/draft/storages.ts';
+import { grantMissingPrivileges } from '../access/privileges.ts';
+import type { InitContext } from '../types.ts';
+import { storagesUsedIn, withRootClient } from '../access/update-privileges.ts';
 
 type Choices = Pick<Draft, 'backupStorage' | 'restoreStorage'>;
 

@@ -1,17 +1,17 @@
 /** Adds the storages of the five-minute job to `backup.storage` in the inventory's files. */
 import { parseDocument } from 'yaml';
-import { writeOutputFile } from '../../../../cli/terminal/output-file.ts';
-import { InventoryError, loadInventory } from '../../../../inventory/load.ts';
-import { backupStoragesIn } from '../../../../model/inventory/backup-storages.ts';
-import type { Inventory, ProtectedGuest } from '../../../../model/inventory/inventory.ts';
-import { FailedError, messageOf } from '../../../../util/errors.ts';
-import { groupBy } from '../../../../util/lists.ts';
-import { readRegularFile } from '../../../../util/read-file.ts';
-import { listed } from '../../../../util/text.ts';
-import { storageListValues } from '../../../doctor/decide/backups/frequent-advice.ts';
-import type { StorageLists } from '../../../doctor/decide/backups/frequent-plan.ts';
-import { withValue } from '../../inventory/edit-values.ts';
-import type { InitContext } from './types.ts';
+import { writeOutputFile } from '../../../../../cli/terminal/output-file.ts';
+import { InventoryError, loadInventory } from '../../../../../inventory/load.ts';
+import { backupStoragesIn } from '../../../../../model/inventory/backup-storages.ts';
+import type { Inventory, ProtectedGuest } from '../../../../../model/inventory/inventory.ts';
+import { FailedError, messageOf } from '../../../../../util/errors.ts';
+import { groupBy } from '../../../../../util/lists.ts';
+import { readRegularFile } from '../../../../../util/read-file.ts';
+import { listed } from '../../../../../util/text.ts';
+import { storageListValues } from '../../../../doctor/decide/backups/frequent-advice.ts';
+import type { StorageLists } from '../../../../doctor/decide/backups/frequent-plan.ts';
+import { withValue } from '../../../inventory/edit-values.ts';
+import type { InitContext } from '../types.ts';
 
 /** The same edits as instructions: `for db and web, set backup.storage to [pbs, pbs-frequent]`. */
 export function storageListInstructions(lists: readonly StorageLists[]): string[] {
