@@ -1,7 +1,7 @@
 /** What commands say in a mutual pair, where each instance has its own guests and its own state. */
 import { InventoryError } from '../inventory/problems.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
-import { memberName, ownNode } from '../model/inventory/mutual.ts';
+import { memberName, otherMembers } from '../model/inventory/mutual.ts';
 import { listed } from '../util/text.ts';
 import { commandLineOf, type Invocation } from './command.ts';
 import type { CommonArgs } from './directories.ts';
@@ -15,9 +15,7 @@ export async function warnThatStateIsLocal(args: CommonArgs, invocation: Invocat
       (await openEffectiveInventory(args, invocation)).inventory,
       invocation,
     );
-    const others = (inventory.mutual?.nodes ?? [])
-      .filter(({ cluster }) => cluster !== ownNode(inventory)?.cluster)
-      .map(({ cluster }) => memberName(inventory, cluster));
+    const others = otherMembers(inventory).map((cluster) => memberName(inventory, cluster));
     if (others.length > 0)
       printWarnings(invocation.io, [
         `this does not apply to ProxWarden on ${listed(others)}; run \`${commandLineOf(invocation)}\` on ${listed(others)} too`,
@@ -36,9 +34,7 @@ export function guestsOfThisInstance(
   const { containers } = state.read();
   const clusterOf = ({ name, cluster }: ProtectedGuest): string =>
     containers[name]?.current?.cluster ?? cluster;
-  const others = (inventory.mutual?.nodes ?? [])
-    .map(({ cluster }) => cluster)
-    .filter((cluster) => cluster !== ownNode(inventory)?.cluster);
+  const others = otherMembers(inventory);
   for (const cluster of others) {
     const names = guests.filter((guest) => clusterOf(guest) === cluster).map(({ name }) => name);
     if (names.length > 0)

@@ -1,14 +1,13 @@
 /** The last valid inventory: full runs store it, and fall back to it while the files are invalid. */
 import { createHash } from 'node:crypto';
 import { statSync } from 'node:fs';
-import { messageOf, StateError } from '../util/errors.ts';
+import { errnoOf, messageOf, StateError } from '../util/errors.ts';
 import { readInventoryDirectory } from '../inventory/read/files.ts';
 import type { OpenedInventory } from '../inventory/cache.ts';
 import { inventoryPrograms } from '../inventory/program-digests.ts';
 import type { Inventory } from '../model/inventory/inventory.ts';
 import type { Runtime } from '../model/runtime.ts';
 import type { State } from '../model/state/state.ts';
-import { errnoOf } from '../state/durable.ts';
 import { stateLocation } from '../state/directory/location.ts';
 import { isInventoryStored, storeInventory, readStoredInventory } from '../state/last-valid.ts';
 import { openState } from '../state/store.ts';

@@ -10,6 +10,7 @@ import { shellQuote, sh, type CommandResult } from '../system/sh.ts';
 import { plainText } from '../util/text.ts';
 import { formatDuration } from '../util/units.ts';
 import { scriptOf } from './scripts.ts';
+import { errnoOf } from '../util/errors.ts';
 
 const CONNECT_SECONDS = 10;
 const TIMEOUT_MS = 60_000;
@@ -94,7 +95,7 @@ function keyProblem({ key, knownHosts }: Extract<ShellConfig, { kind: 'ssh' }>):
     try {
       readRegularFile(file, { most: 0 });
     } catch (error) {
-      const code = error instanceof Error && 'code' in error ? String(error.code) : '';
+      const code = errnoOf(error) ?? '';
       return `cannot read the SSH file ${file} from the inventory (${code})`;
     }
   }

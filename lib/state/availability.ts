@@ -6,9 +6,9 @@
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { StateError } from '../util/errors.ts';
+import { errnoOf, StateError } from '../util/errors.ts';
 import { createSubdirectory } from '../util/directory.ts';
-import { DurableJson, errnoOf, fileFailure, removeStaleTempFiles } from './durable.ts';
+import { DurableJson, fileFailure, removeStaleTempFiles } from './durable.ts';
 
 const DAY_MS = 86_400_000;
 /** How many days are kept, today included. */

@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import type { SyncAdapter } from 'lowdb';
 import type * as z from 'zod';
-import { ReadOnlyStateError, StateError } from '../util/errors.ts';
+import { errnoOf, ReadOnlyStateError, StateError } from '../util/errors.ts';
 import { readRegularFile } from '../util/read-file.ts';
 import { syncDirectory } from '../util/directory.ts';
 import { plainText } from '../util/text.ts';
@@ -43,11 +43,6 @@ const CLUSTER_REASONS: typeof REASONS = {
   ],
   ENOTCONN: ['the cluster file system has stopped', 'run `systemctl restart pve-cluster` on this node'],
 };
-
-/** The code of a file system error (`ENOENT`), or undefined when it is something else. */
-export function errnoOf(error: unknown): string | undefined {
-  return error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : undefined;
-}
 
 /**
  * Wraps a file system error in an error with a readable message; any other error (a bug) is returned unchanged. `what`:

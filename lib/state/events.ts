@@ -12,9 +12,10 @@ import {
 import { join } from 'node:path';
 import { systemClock } from '../util/clock.ts';
 import { syncDirectory } from '../util/directory.ts';
-import { errnoOf, fileFailure, readText } from './durable.ts';
+import { fileFailure, readText } from './durable.ts';
 import { withLockSync } from './lock/lock.ts';
 import { EventRecord } from '../model/operation.ts';
+import { errnoOf } from '../util/errors.ts';
 
 /** The file is rotated at this size. Two old files are kept. */
 export const EVENTS_MAX_BYTES = 5 * 1024 * 1024;

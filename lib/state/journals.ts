@@ -1,7 +1,7 @@
 /** Reads the journal files, one per operation. */
 import { readdirSync } from 'node:fs';
 import { basename } from 'node:path';
-import { StateError } from '../util/errors.ts';
+import { errnoOf, StateError } from '../util/errors.ts';
 import { plainText } from '../util/text.ts';
 import { DurableJson, fileFailure, readText } from './durable.ts';
 import { Operation } from '../model/operation.ts';
@@ -55,7 +55,7 @@ export function journalNames(folder: string): string[] {
       .filter((name) => name.endsWith('.json') && !name.startsWith('.'))
       .toSorted();
   } catch (error) {
-    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return [];
+    if (errnoOf(error) === 'ENOENT') return [];
     throw fileFailure(folder, `read ${folder}`, error);
   }
 }

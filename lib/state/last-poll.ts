@@ -3,7 +3,7 @@
  */
 import { closeSync, futimesSync, openSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { errnoOf } from './durable.ts';
+import { errnoOf } from '../util/errors.ts';
 
 /**
  * Records a quick poll. `dir`: the directory for host-local files; `at`: epoch ms. Write errors are ignored, since full

@@ -5,9 +5,17 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Clock } from '../util/clock.ts';
-import { BlockedError, FailedError, InputError, LockedError, messageOf, StateError } from '../util/errors.ts';
+import {
+  BlockedError,
+  errnoOf,
+  FailedError,
+  InputError,
+  LockedError,
+  messageOf,
+  StateError,
+} from '../util/errors.ts';
 import { isOnClusterFs } from './directory/pmxcfs.ts';
-import { errnoOf, fileFailure } from './durable.ts';
+import { fileFailure } from './durable.ts';
 import { withLockSync } from './lock/lock.ts';
 import { isOffline } from './directory/members.ts';
 import type { Operation } from '../model/operation.ts';

@@ -4,9 +4,9 @@
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Plan } from '../model/decision.ts';
-import { BlockedError, InputError, StateError } from '../util/errors.ts';
+import { BlockedError, errnoOf, InputError, StateError } from '../util/errors.ts';
 import { plainText } from '../util/text.ts';
-import { DurableJson, errnoOf, fileFailure } from './durable.ts';
+import { DurableJson, fileFailure } from './durable.ts';
 import { createSubdirectory } from '../util/directory.ts';
 
 /** An id becomes a file name. */

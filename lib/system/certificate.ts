@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { TLSSocket, type ConnectionOptions } from 'node:tls';
 import { InputError, messageOf } from '../util/errors.ts';
-import { readRegularFile } from '../util/read-file.ts';
+import { readRegularText } from '../util/read-file.ts';
 import type { Tls } from '../model/inventory/references.ts';
 
 /** In bytes. A bundle of all public root certificates is a quarter of this size. */
@@ -73,7 +73,7 @@ function fingerprintOf(socket: unknown): string | undefined {
 function readCa(path: string): string {
   let pem: string;
   try {
-    pem = readRegularFile(path, { most: CA_BYTES_MAX }).bytes.toString('utf8');
+    pem = readRegularText(path, { most: CA_BYTES_MAX });
   } catch (error) {
     throw new InputError(`The CA file ${path} cannot be read: ${messageOf(error)}.`, { cause: error });
   }

@@ -6,7 +6,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import type { Readable } from 'node:stream';
 import { abortReason } from '../util/clock.ts';
-import { messageOf } from '../util/errors.ts';
+import { errnoOf, messageOf } from '../util/errors.ts';
 import type { ExecRequest, ExecResult } from '../model/runtime.ts';
 import { plainText } from '../util/text.ts';
 import { formatDuration } from '../util/units.ts';
@@ -55,7 +55,7 @@ export function killGroup(pid: number, signal: NodeJS.Signals | 0): boolean {
     process.kill(-pid, signal);
     return true;
   } catch (error) {
-    return !(error instanceof Error && 'code' in error && error.code === 'ESRCH');
+    return errnoOf(error) !== 'ESRCH';
   }
 }
 
@@ -240,11 +240,11 @@ function feed(child: ChildProcess, stdin: string): void {
 }
 
 function notFound(error: unknown): Pick<ExecResult, 'notFound'> {
-  return error instanceof Error && 'code' in error && error.code === 'ENOENT' ? { notFound: true } : {};
+  return errnoOf(error) === 'ENOENT' ? { notFound: true } : {};
 }
 
 function startFailure(error: unknown): string {
-  const code = error instanceof Error && 'code' in error ? error.code : undefined;
+  const code = errnoOf(error);
   if (code === 'ENOENT') return 'not found (the file or its interpreter is missing)';
   if (code === 'EACCES' || code === 'EPERM') return 'not executable';
   if (code === 'E2BIG') return 'argument list too long';

@@ -5,13 +5,13 @@
 import { createHash } from 'node:crypto';
 import { lstatSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { readRegularFile } from './read-file.ts';
+import { readRegularText } from './read-file.ts';
 
 /** The cached value; null: nothing usable. The file's first line is the digest of the rest. */
 export function readCacheFile(file: string): unknown {
   try {
     if (!isTrustedDirectory(dirname(file))) return null;
-    const text = readRegularFile(file).bytes.toString('utf8');
+    const text = readRegularText(file);
     const end = text.indexOf('\n');
     const json = text.slice(end + 1);
     if (end === -1 || text.slice(0, end) !== sha256Hex(json)) return null;

@@ -1,6 +1,7 @@
 /** Creates directories, and makes changes in them survive a power loss. */
 import { closeSync, fsyncSync, mkdirSync, openSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { errnoOf } from './errors.ts';
 
 /**
  * Creates a directory with its parents, like `mkdir -p`; new ones get `mode` and survive a power loss. Throws the
@@ -25,7 +26,7 @@ export function syncDirectory(folder: string): void {
     fsyncSync(handle);
   } catch (error) {
     // Some network file systems cannot sync a directory. There the server takes care of it.
-    if (codeOf(error) !== 'EINVAL' && codeOf(error) !== 'ENOTSUP') throw error;
+    if (errnoOf(error) !== 'EINVAL' && errnoOf(error) !== 'ENOTSUP') throw error;
   } finally {
     closeSync(handle);
   }
@@ -37,17 +38,13 @@ function tryCreate(folder: string, mode: number): boolean {
     mkdirSync(folder, { mode });
   } catch (error) {
     // Another process may have been faster.
-    if (codeOf(error) === 'EEXIST' && statSync(folder).isDirectory()) return true;
-    if (codeOf(error) !== 'ENOENT' || dirname(folder) === folder) throw error;
+    if (errnoOf(error) === 'EEXIST' && statSync(folder).isDirectory()) return true;
+    if (errnoOf(error) !== 'ENOENT' || dirname(folder) === folder) throw error;
     return false;
   }
   // Without this, a synced journal could be lost together with its directory.
   syncDirectory(dirname(folder));
   return true;
-}
-
-function codeOf(error: unknown): unknown {
-  return error instanceof Error && 'code' in error ? error.code : undefined;
 }
 
 function cannotCreateError(folder: string): Error {

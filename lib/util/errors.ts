@@ -206,3 +206,8 @@ export function rethrowUnlessExpected(
 ): asserts error is ProxwardenError {
   if (signal?.aborted === true || !(error instanceof ProxwardenError)) throw error;
 }
+
+/** The code of an operating system error (`ENOENT`), or undefined when it is something else. */
+export function errnoOf(error: unknown): string | undefined {
+  return error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : undefined;
+}

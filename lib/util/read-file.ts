@@ -39,3 +39,8 @@ export function readRegularFile(
     closeSync(file);
   }
 }
+
+/** The same, as UTF-8 text. */
+export function readRegularText(path: string, options?: { most: number }): string {
+  return readRegularFile(path, options).bytes.toString('utf8');
+}

@@ -14,11 +14,11 @@ import {
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import * as z from 'zod';
-import { errnoOf } from '../../lib/state/durable.ts';
 import { count } from '../contract/count.ts';
 import { mountTmpfs } from '../scratch.ts';
 import { attemptAll, fillState } from './attempts.ts';
 import { bundleWorker, scratch, startChild } from './children.ts';
+import { errnoOf } from '../../lib/util/errors.ts';
 
 const root = scratch();
 const Attempts = z.record(z.string(), z.string());

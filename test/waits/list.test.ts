@@ -19,7 +19,7 @@ const WAITING: readonly RegExp[] = [
   /import\('nodemailer'\)/,
   /from 'node:readline/,
   /\.sleep\(|setTimeout\(|Atomics\.wait/,
-  /\b(readFileSync|readSync|readFile|readRegularFile)\(/,
+  /\b(readFileSync|readSync|readFile|readRegularFile|readRegularText)\(/,
 ];
 
 const PEERS = 'waits/peers.test.ts';

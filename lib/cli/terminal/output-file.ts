@@ -1,6 +1,5 @@
 /** Writes a result to a file that the user has named. */
-import { FailedError } from '../../util/errors.ts';
-import { errnoOf } from '../../state/durable.ts';
+import { errnoOf, FailedError } from '../../util/errors.ts';
 import { rewriteFile } from '../../util/write-file.ts';
 
 const REASONS: Readonly<Record<string, string>> = {

@@ -1,7 +1,7 @@
 /** The lab's inventory directory: an existing one is used unchanged, a new one is generated from the example. */
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { InputError, messageOf } from '../../util/errors.ts';
+import { errnoOf, InputError, messageOf } from '../../util/errors.ts';
 import { createDirectory } from '../../util/directory.ts';
 import { exampleInventory } from './example-inventory.ts';
 import { examplePorts, FIRST_API } from './example.ts';
@@ -88,7 +88,7 @@ function textsIn(dir: string): string[] {
     const files = readdirSync(dir).filter((name) => /\.ya?ml$/.test(name));
     return files.map((name) => readFileSync(join(dir, name), 'utf8'));
   } catch (error) {
-    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return [];
+    if (errnoOf(error) === 'ENOENT') return [];
     throw new InputError(`cannot read the lab's inventory: ${messageOf(error)}`, { cause: error });
   }
 }

@@ -8,8 +8,8 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
-import { InputError, LockedError, messageOf } from '../../util/errors.ts';
-import { readRegularFile } from '../../util/read-file.ts';
+import { errnoOf, InputError, LockedError, messageOf } from '../../util/errors.ts';
+import { readRegularText } from '../../util/read-file.ts';
 
 export const RunFile = z.object({
   pid: z.number().int().positive(),
@@ -56,10 +56,10 @@ export async function createLabDirectory(dir: string): Promise<string> {
     if (!(await stat(dir)).isDirectory()) throw new InputError(`${dir} is not a directory`);
     await mkdir(folder, { mode: 0o700 });
   } catch (error) {
-    if (codeOf(error) === 'ENOENT') {
+    if (errnoOf(error) === 'ENOENT') {
       throw new InputError(`the inventory directory ${dir} does not exist`, { cause: error });
     }
-    if (codeOf(error) !== 'EEXIST') throw error;
+    if (errnoOf(error) !== 'EEXIST') throw error;
     // The directory may have been created manually, or with another umask.
     await chmod(folder, 0o700);
   }
@@ -80,9 +80,9 @@ async function parseRunFile(dir: string): Promise<RunFile | null> {
   const path = runFilePath(dir);
   let text: string;
   try {
-    text = readRegularFile(path).bytes.toString('utf8');
+    text = readRegularText(path);
   } catch (error) {
-    if (codeOf(error) === 'ENOENT' || codeOf(error) === 'ENOTDIR') return null;
+    if (errnoOf(error) === 'ENOENT' || errnoOf(error) === 'ENOTDIR') return null;
     throw new InputError(`cannot read the lab's run file ${path}: ${messageOf(error)}`, {
       cause: error,
     });
@@ -115,7 +115,7 @@ export async function claimRunFile(dir: string, run: RunFile): Promise<void> {
     // appears.
     await link(temporary, path);
   } catch (error) {
-    if (codeOf(error) === 'EEXIST') throw locked(dir, undefined);
+    if (errnoOf(error) === 'EEXIST') throw locked(dir, undefined);
     throw error;
   } finally {
     await rm(temporary, { force: true });
@@ -149,10 +149,10 @@ export async function releaseRunFile(dir: string, token: string): Promise<void> 
 export async function labToken(folder: string, id: string): Promise<string> {
   const path = join(folder, 'token');
   try {
-    const [name, secret] = readRegularFile(path).bytes.toString('utf8').trim().split('=');
+    const [name, secret] = readRegularText(path).trim().split('=');
     if (name === id && z.uuid().safeParse(secret).success && secret !== undefined) return secret;
   } catch (error) {
-    if (codeOf(error) !== 'ENOENT') throw error;
+    if (errnoOf(error) !== 'ENOENT') throw error;
   }
   const secret = randomUUID();
   await writeAtomically(path, `${id}=${secret}\n`);
@@ -172,7 +172,7 @@ function alive(pid: number): boolean {
     return true;
   } catch (error) {
     // EPERM: the process exists, but belongs to another user.
-    return codeOf(error) === 'EPERM';
+    return errnoOf(error) === 'EPERM';
   }
 }
 
@@ -192,8 +192,4 @@ async function listens(url: string): Promise<boolean> {
   } finally {
     socket?.destroy();
   }
-}
-
-function codeOf(error: unknown): unknown {
-  return error instanceof Error && 'code' in error ? error.code : undefined;
 }

@@ -3,6 +3,7 @@ import { X509Certificate, createPrivateKey } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writeAtomically } from '../control/runfile.ts';
+import { errnoOf } from '../../util/errors.ts';
 
 const ADDRESS = '127.0.0.1';
 const DAY_MS = 86_400_000;
@@ -59,7 +60,7 @@ async function readCached(folder: string): Promise<LabCertificate | null> {
     );
     return cert === undefined || key === undefined ? null : { cert, key };
   } catch (error) {
-    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return null;
+    if (errnoOf(error) === 'ENOENT') return null;
     throw error;
   }
 }

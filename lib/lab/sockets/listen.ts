@@ -1,6 +1,6 @@
 /** Binds the lab's sockets with readable error messages, and closes them immediately with all their connections. */
 import type { AddressInfo, Server, Socket } from 'node:net';
-import { FailedError, messageOf } from '../../util/errors.ts';
+import { errnoOf, FailedError, messageOf } from '../../util/errors.ts';
 
 /** A TCP server (net, http or https) that tracks its connections, so that it can simulate a host losing power. */
 export interface TcpListener {
@@ -53,7 +53,7 @@ function portOf(address: AddressInfo | string | null, fallback: number): number 
 
 /** The FailedError for a failed attempt to bind `what` to `host:port`. */
 export function bindError(error: unknown, host: string, port: number, what: string): FailedError {
-  const code = error instanceof Error && 'code' in error ? error.code : undefined;
+  const code = errnoOf(error);
   const why =
     code === 'EADDRINUSE'
       ? 'another process uses that port'

@@ -7,7 +7,7 @@ import type { Core } from '../core.ts';
 import { InputError } from '../../util/errors.ts';
 import type { StorageSpec } from '../spec.ts';
 
-export const SERVER_STATES = [
+const SERVER_STATES = [
   'well',
   'read-only',
   'offline',
@@ -18,7 +18,7 @@ export const SERVER_STATES = [
 export type ServerState = (typeof SERVER_STATES)[number];
 
 /** The roles on the server's datastore: `DatastoreReader` and so on. */
-export const SERVER_ROLES = ['Reader', 'Audit', 'Backup', 'PowerUser'] as const;
+const SERVER_ROLES = ['Reader', 'Audit', 'Backup', 'PowerUser'] as const;
 export type ServerRole = (typeof SERVER_ROLES)[number];
 
 /** The backup server user that the cluster logs in as. */

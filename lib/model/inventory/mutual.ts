@@ -28,6 +28,11 @@ export function ownNode({ mutual }: WithPair): Target | null {
   return mutual?.own ?? null;
 }
 
+/** The clusters of the pair's nodes, except that of this instance. */
+export function otherMembers({ mutual }: WithPair): string[] {
+  return (mutual?.nodes ?? []).map(({ cluster }) => cluster).filter((name) => name !== mutual?.own?.cluster);
+}
+
 /** The other node of the mutual pair; null: that cluster is not in one. */
 export function peerOf({ mutual }: WithPair, cluster: string): Target | null {
   if (mutual?.nodes.some((member) => member.cluster === cluster) !== true) return null;

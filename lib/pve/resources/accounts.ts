@@ -65,9 +65,7 @@ const RolesReply = listOf(z.looseObject({ roleid: text, privs: omitted(text, '')
 export const AclReply = listOf(z.looseObject({ path: text, roleid: text, ugid: text, propagate: flag }));
 export const PoolsReply = listOf(z.looseObject({ poolid: text }));
 /** Storages are members, too, and have no vmid. */
-export const MembersReply = listOf(
-  z.looseObject({ members: listOf(z.looseObject({ vmid: omitted(number) })) }),
-);
+const MembersReply = listOf(z.looseObject({ members: listOf(z.looseObject({ vmid: omitted(number) })) }));
 const TokenReply = z.looseObject({ value: z.string().min(1) });
 
 export function createAccounts({ read, write }: Pick<EndpointRotation, 'read' | 'write'>): Accounts {

@@ -6,9 +6,8 @@
  */
 import { realpathSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { FailedError, InputError } from '../../util/errors.ts';
+import { errnoOf, FailedError, InputError } from '../../util/errors.ts';
 import { CLUSTER_FS, isOnClusterFs } from './pmxcfs.ts';
-import { errnoOf } from '../durable.ts';
 import { fileSystemSupportOf, type FileSystemSupport } from './file-system.ts';
 import { mountOf, readMounts } from './mounts.ts';
 

@@ -1,6 +1,6 @@
 /** Finds the file system of a directory in the kernel's mount table. */
 import { readFileSync } from 'node:fs';
-import { errnoOf } from '../durable.ts';
+import { errnoOf } from '../../util/errors.ts';
 
 export interface Mount {
   readonly point: string;

@@ -14,9 +14,9 @@
 import { lstatSync, mkdirSync, rmdirSync, utimesSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Clock } from '../../util/clock.ts';
-import { LockedError } from '../../util/errors.ts';
+import { errnoOf, LockedError } from '../../util/errors.ts';
 import { CLUSTER_FS } from '../directory/pmxcfs.ts';
-import { errnoOf, fileFailure } from '../durable.ts';
+import { fileFailure } from '../durable.ts';
 import type { BusyLock, HeldLock, Lock } from './types.ts';
 
 /** After this time pmxcfs gives the lock to others. The holder stops writing after half of it. */

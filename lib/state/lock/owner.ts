@@ -1,8 +1,8 @@
 /** Identifies processes and determines whether they are still running, for the lock and for operation leases. */
 import { readFileSync, readlinkSync } from 'node:fs';
 import { hostname, uptime } from 'node:os';
-import { errnoOf } from '../durable.ts';
 import type { Lease } from '../../model/operation.ts';
+import { errnoOf } from '../../util/errors.ts';
 
 /**
  * A process identity. A pid alone is not enough: pids are reused, after a reboot even by the same program, and differ

@@ -10,9 +10,9 @@
 import { randomBytes } from 'node:crypto';
 import { lstatSync, readdirSync, readlinkSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { errnoOf } from '../durable.ts';
 import { Lease } from '../../model/operation.ts';
 import type { Owner } from './owner.ts';
+import { errnoOf } from '../../util/errors.ts';
 
 /** Tickets this far below the highest are deleted. */
 const RETAINED_TICKETS = 50;

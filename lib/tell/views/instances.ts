@@ -1,6 +1,6 @@
 /** What `status` shows of a mutual pair. Pure. */
 import type { Inventory } from '../../model/inventory/inventory.ts';
-import { memberName, ownNode } from '../../model/inventory/mutual.ts';
+import { memberName, otherMembers } from '../../model/inventory/mutual.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Assessment } from '../../decide/decision-input.ts';
 import { otherInstance } from '../../decide/instances.ts';
@@ -23,13 +23,11 @@ export function instanceStatus(
       return other === null ? [] : [[assessment.guest.name, memberName(inventory, other)]];
     }),
   );
-  const lines = (inventory.mutual?.nodes ?? [])
-    .filter(({ cluster }) => cluster !== ownNode(inventory)?.cluster)
-    .map(({ cluster }) => {
-      const node = memberName(inventory, cluster);
-      const names = [...runOn].flatMap(([name, at]) => (at === node ? [name] : []));
-      const what = names.length === 0 ? 'has' : `is responsible for ${listed(names)}, and has`;
-      return `ProxWarden on ${node} ${what} separate operations, errors, pause and maintenance; to see them, run \`proxwarden status\` on ${node}`;
-    });
+  const lines = otherMembers(inventory).map((cluster) => {
+    const node = memberName(inventory, cluster);
+    const names = [...runOn].flatMap(([name, at]) => (at === node ? [name] : []));
+    const what = names.length === 0 ? 'has' : `is responsible for ${listed(names)}, and has`;
+    return `ProxWarden on ${node} ${what} separate operations, errors, pause and maintenance; to see them, run \`proxwarden status\` on ${node}`;
+  });
   return { lines, runOn };
 }

@@ -172,7 +172,7 @@ function countsOf(row: Pick<StatusRow, 'failures'>): [failures: number, threshol
 }
 
 /** The failure count for a column: `0`, `2 of 3`, and `45` once the threshold is exceeded. */
-export function failuresCell(row: Pick<StatusRow, 'failures'>): string {
+function failuresCell(row: Pick<StatusRow, 'failures'>): string {
   const [failures, threshold] = countsOf(row);
   return failures === 0 || failures > threshold ? String(failures) : `${failures} of ${threshold}`;
 }

@@ -6,6 +6,7 @@ import { PROXWARDEN_TAG } from '../../model/copies/lineage.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';
+import { isHaSidOf } from '../../model/cluster/guest-kind.ts';
 
 const MAX_NAMED = 20;
 
@@ -27,7 +28,7 @@ export function unprotectedLines(
         ({ vmid, status, tags }) =>
           status === 'running' && !current.has(vmid) && !tags.includes(PROXWARDEN_TAG),
       )
-      .filter(({ vmid }) => !ha.some(({ sid }) => sid.endsWith(`:${vmid}`)))
+      .filter(({ vmid }) => !ha.some(({ sid }) => isHaSidOf(sid, vmid)))
       .filter(({ vmid }) => !entries.some((guest) => isVmidOfGuest(guest, cluster, vmid)))
       .toSorted((a, b) => a.vmid - b.vmid)
       .map(labelWithName);

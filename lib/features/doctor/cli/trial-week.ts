@@ -1,5 +1,5 @@
 /** Reports once, after a week of monitoring only, what ProxWarden would have done. */
-import { readRegularFile } from '../../../util/read-file.ts';
+import { readRegularText } from '../../../util/read-file.ts';
 import { withAutoEnabled } from '../../../inventory/edit-auto.ts';
 import type { ProtectedGuest, Inventory } from '../../../model/inventory/inventory.ts';
 import type { State } from '../../../model/state/state.ts';
@@ -29,9 +29,7 @@ export function eligibleForAuto(guests: readonly ProtectedGuest[], stateDir: str
   const passed = guests.filter(({ name }) => drilled[name]?.passed != null);
   return new Set(
     passed
-      .filter(
-        ({ file, name }) => withAutoEnabled(readRegularFile(file).bytes.toString('utf8'), name) !== null,
-      )
+      .filter(({ file, name }) => withAutoEnabled(readRegularText(file), name) !== null)
       .map(({ name }) => name),
   );
 }

@@ -105,6 +105,10 @@ export function buildDoctorContext(
   };
 }
 
+export function protectedGuests({ clusters }: Pick<DoctorContext, 'clusters'>): GuestContext[] {
+  return clusters.flatMap(({ containers }) => containers.filter(({ isProtected }) => isProtected));
+}
+
 export function finding(
   id: FindingId,
   subject: Subject,

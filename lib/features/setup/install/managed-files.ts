@@ -5,10 +5,9 @@
 import { createHash } from 'node:crypto';
 import { chmodSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { BlockedError, InputError } from '../../../util/errors.ts';
-import { readRegularFile } from '../../../util/read-file.ts';
+import { BlockedError, errnoOf, InputError } from '../../../util/errors.ts';
+import { readRegularText } from '../../../util/read-file.ts';
 import { syncDirectory } from '../../../util/directory.ts';
-import { errnoOf } from '../../../state/durable.ts';
 import { replaceFile } from '../../../util/write-file.ts';
 import { SERVICE_FILES } from '../../../system/service-paths.ts';
 import type { InstalledFile, SchedulerKind } from './service-files.ts';
@@ -31,7 +30,7 @@ export function managedFileStatus(dir: string, file: InstalledFile): ManagedFile
   const path = join(dir, file.name);
   let text: string;
   try {
-    text = readRegularFile(path).bytes.toString('utf8');
+    text = readRegularText(path);
   } catch (error) {
     if (errnoOf(error) === 'ENOENT') return 'missing';
     throw fileError('read', path, error);
@@ -62,7 +61,7 @@ export interface InstalledSettings {
 /** The settings of the installed service; null: none is installed. */
 export function readInstalledSettings(dir: string, kind: SchedulerKind): InstalledSettings | null {
   try {
-    const text = readRegularFile(join(dir, SERVICE_FILES[kind][0])).bytes.toString('utf8');
+    const text = readRegularText(join(dir, SERVICE_FILES[kind][0]));
     return {
       every: /--every'? '?(\w+)/.exec(text)?.[1] ?? null,
       user: /^(?:User=|\* \* \* \* \* )([\w-]+)/m.exec(text)?.[1],

@@ -3,9 +3,9 @@
  * `npm install -g` install one; a git clone does not.
  */
 import { chmodSync, existsSync, readFileSync, rmSync } from 'node:fs';
-import { errnoOf } from '../../../state/durable.ts';
 import { replaceFile } from '../../../util/write-file.ts';
 import type { ServiceConfig } from './service-files.ts';
+import { errnoOf } from '../../../util/errors.ts';
 
 const WRAPPER_PATH = '/usr/local/bin/proxwarden';
 const OTHER_COMMAND_PATHS = ['/usr/local/sbin/proxwarden', '/usr/bin/proxwarden', '/usr/sbin/proxwarden'];

@@ -12,7 +12,7 @@ import { preferredStandbyVmids } from '../../../../model/copies/standby.ts';
 import { backupStoragesIn, storageInCluster } from '../../../../model/inventory/backup-storages.ts';
 import type { ProtectedGuest } from '../../../../model/inventory/inventory.ts';
 import { groupBy } from '../../../../util/lists.ts';
-import type { ClusterContext, DoctorContext, GuestContext } from '../context.ts';
+import { protectedGuests, type ClusterContext, type DoctorContext, type GuestContext } from '../context.ts';
 import { costOfGuest, costOnSite, fleecingStorage, typeOf, type JobSite } from './frequent-cost.ts';
 import { isFrequentJob } from './job-interval.ts';
 import { storageFailsWithNode } from './placement.ts';
@@ -52,9 +52,10 @@ export function planFrequentBackups(context: DoctorContext): FrequentPlan {
   const sites = context.clusters.flatMap((cluster) =>
     (cluster.view?.nodes ?? []).flatMap(({ name }) => siteOf(context, cluster, name) ?? []),
   );
-  const assessed = context.clusters
-    .flatMap(({ containers }) => containers.filter(({ isProtected }) => isProtected))
-    .map((subject) => ({ subject, why: obstacleOf(context, subject, sites) }));
+  const assessed = protectedGuests(context).map((subject) => ({
+    subject,
+    why: obstacleOf(context, subject, sites),
+  }));
   const included = assessed.flatMap(({ subject, why }) => (why === null ? [subject] : []));
   const guestsOn = (site: JobSite): GuestContext[] =>
     included.filter((subject) => mayBeIn(subject, site.cluster.name) && costOnSite(subject, site) === null);

@@ -4,7 +4,7 @@ import type { Target } from '../../../../model/inventory/inventory.ts';
 import { memberName, ownNode, peerOf } from '../../../../model/inventory/mutual.ts';
 import { hostIn } from '../../../../util/url.ts';
 import { formatAgo } from '../../../../util/units.ts';
-import { finding, type DoctorContext, type GuestContext } from '../context.ts';
+import { finding, protectedGuests, type DoctorContext, type GuestContext } from '../context.ts';
 import type { DoctorFinding, Subject } from '../facts.ts';
 import type { NotVerified } from '../not-verified.ts';
 import { sharedDigest } from '../../../../inventory/digest.ts';
@@ -13,10 +13,6 @@ import { fencesOf } from '../../../../model/cluster/node-key.ts';
 
 /** A guest may be locked by its backup when its line is due. */
 const SILENT_MS = RENEW_IDLE_MS + 2 * 3_600_000;
-
-function protectedGuests({ clusters }: DoctorContext): GuestContext[] {
-  return clusters.flatMap(({ containers }) => containers.filter(({ isProtected }) => isProtected));
-}
 
 function guestsOn(context: DoctorContext, { cluster }: Target): GuestContext[] {
   return protectedGuests(context).filter(({ at, detail }) => at?.cluster === cluster && detail !== null);

@@ -1,7 +1,7 @@
 /** States what each way of starting a guest after a boot costs in a mutual pair. Pure. */
 import { formatDuration } from '../../../../util/units.ts';
 import { listed } from '../../../../util/text.ts';
-import { finding, type DoctorContext, type GuestContext } from '../context.ts';
+import { finding, protectedGuests, type DoctorContext, type GuestContext } from '../context.ts';
 import { lossesWhile } from '../dependencies/locate.ts';
 import type { DoctorFinding, FindingId, Subject } from '../facts.ts';
 import { reactionMs } from '../guests/split-brain-exposure.ts';
@@ -11,10 +11,10 @@ export const BOOT_PRICES: readonly FindingId[] = ['boot-waits', 'boot-needs-gues
 const KEEP_ONBOOT = 'set failover: { autostart: pve, returnRisk: accepted } and enable "Start at boot"';
 
 export function checkMutualBoot(context: DoctorContext): DoctorFinding[] {
-  const { inventory, clusters } = context;
+  const { inventory } = context;
   if (inventory.mutual === undefined) return [];
   const about: Subject = { cluster: null, kind: 'runner', name: 'this machine' };
-  const guests = clusters.flatMap(({ containers }) => containers.filter(({ isProtected }) => isProtected));
+  const guests = protectedGuests(context);
   const waiting = guests.filter(({ guest }) => guest.failover.autostart === 'proxwarden');
   const eager = guests.filter(
     ({ guest: { failover }, detail }) =>

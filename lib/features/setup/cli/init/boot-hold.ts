@@ -6,10 +6,10 @@ import { HOLD_SECONDS } from '../../../../model/cluster/boot-hold.ts';
 import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
 import { toJson } from '../../../../tell/formats/json.ts';
 import { capitalize, listed } from '../../../../util/text.ts';
-import { askYesNo } from '../../../../cli/terminal/prompt.ts';
 import { changeBootHold, manualStepLines, type BootHoldResult } from '../boot-hold.ts';
 import { connectCluster } from '../../../../cli/connect.ts';
 import type { InitContext } from './types.ts';
+import { askOrDecline } from './ask.ts';
 
 /** With `print` or `--dry-run` nothing is installed. Exits with 1 if a root shell failed. */
 export async function installBootHold(
@@ -42,7 +42,7 @@ export async function offerBootHold(
   { clusters }: Inventory,
   findings: readonly DoctorFinding[],
 ): Promise<void> {
-  const { asker, flags, log } = context;
+  const { log } = context;
   for (const cluster of Object.values(clusters)) {
     const risks = findings.filter(
       (finding) => finding.cluster === cluster.name && BOOT_RISKS.includes(finding.id),
@@ -55,8 +55,7 @@ export async function offerBootHold(
     for (const { id, text } of risks) if (id === 'boot-qdevice') log(`${capitalize(text)}.`);
     const question =
       cluster.shell === null ? 'Show the command that installs the boot hold?' : 'Install the boot hold?';
-    if (asker !== null && !flags.yes && (await askYesNo(asker, question, true)))
-      await installBootHold(cluster, context);
+    if (await askOrDecline(context, question, true)) await installBootHold(cluster, context);
     else log(`To install it later, run \`${command}\`.`);
   }
 }

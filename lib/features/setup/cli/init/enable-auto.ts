@@ -1,5 +1,5 @@
 /** `init --auto` for an existing inventory: enables automatic failover for guests that passed a test restore. */
-import { readRegularFile } from '../../../../util/read-file.ts';
+import { readRegularText } from '../../../../util/read-file.ts';
 import { InputError } from '../../../../util/errors.ts';
 import { withAutoEnabled } from '../../../../inventory/edit-auto.ts';
 import type { Inventory } from '../../../../model/inventory/inventory.ts';
@@ -21,7 +21,7 @@ export async function enableAutoFailover(
   const texts = new Map<string, string>();
   const enabled: string[] = [];
   for (const { name, file } of manualGuests.filter((guest) => eligible.has(guest.name))) {
-    const changed = withAutoEnabled(texts.get(file) ?? readRegularFile(file).bytes.toString('utf8'), name);
+    const changed = withAutoEnabled(texts.get(file) ?? readRegularText(file), name);
     if (changed === null) continue;
     texts.set(file, changed);
     enabled.push(name);

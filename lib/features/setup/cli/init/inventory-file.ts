@@ -1,16 +1,15 @@
 /** Chooses the path of the new inventory file. Files that existed before this `init` are never modified. */
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { FailedError, InputError, messageOf } from '../../../../util/errors.ts';
+import { errnoOf, FailedError, InputError, messageOf } from '../../../../util/errors.ts';
 import { InventoryError, loadInventory } from '../../../../inventory/load.ts';
 import { inventoryJsonSchema } from '../../../../inventory/schema/file.ts';
 import type { Inventory } from '../../../../model/inventory/inventory.ts';
-import { errnoOf } from '../../../../state/durable.ts';
 import type { ObtainedToken } from './access/token.ts';
 import { writeTokenFile } from './access/token-file.ts';
 import type { InitContext } from './types.ts';
 import { createDirectory } from '../../../../util/directory.ts';
-import { readRegularFile } from '../../../../util/read-file.ts';
+import { readRegularText } from '../../../../util/read-file.ts';
 import { createFile, rewriteFile } from '../../../../util/write-file.ts';
 
 /** The inventory in the directory; null if there is none. Throws InputError if it is invalid. */
@@ -114,5 +113,5 @@ export function writeSchemaFile({ dir, log }: Pick<InitContext, 'dir' | 'log'>):
 
 /** Changes the file that this `init` has written. */
 export function editInventoryFile(file: string, edit: (text: string) => string): void {
-  rewriteFile(file, edit(readRegularFile(file).bytes.toString('utf8')));
+  rewriteFile(file, edit(readRegularText(file)));
 }

@@ -1,5 +1,4 @@
 /** Chooses the storages of guests that a later `init` adds. A token sees only the storages on which it has privileges. */
-import { askYesNo } from '../../../../../cli/terminal/prompt.ts';
 import type { Cluster, Inventory } from '../../../../../model/inventory/inventory.ts';
 import { listed, plainText } from '../../../../../util/text.ts';
 import type { Draft, SurveyedCluster } from '../../../inventory/draft/draft.ts';
@@ -11,6 +10,7 @@ import {
 import { grantMissingPrivileges } from '../access/privileges.ts';
 import type { InitContext } from '../types.ts';
 import { storagesUsedIn, withRootClient } from '../access/update-privileges.ts';
+import { askOrDecline } from '../ask.ts';
 
 type Choices = Pick<Draft, 'backupStorage' | 'restoreStorage'>;
 
@@ -24,13 +24,13 @@ export async function chooseAddedStorages(
   }: { readonly cluster: Cluster; readonly inventory: Inventory; readonly tokenId: string },
   context: InitContext,
 ): Promise<Choices> {
-  const { asker, flags, invocation, log } = context;
+  const { flags, invocation, log } = context;
   const unseen = unseenStorages(surveyed);
   if (unseen.length === 0) return choicesFor(surveyed);
   log(`New guests or their backup jobs use ${plainText(listed(unseen))}, which the token cannot see.`);
   const usesRoot =
     flags.passwordFile !== undefined ||
-    (asker !== null && !flags.yes && (await askYesNo(asker, "Grant access, with root's password?", true)));
+    (await askOrDecline(context, "Grant access, with root's password?", true));
   if (!usesRoot) {
     log(
       'The new guests use the default storages. To change that, set failover.restoreStorage or backup.storage, and run `proxwarden init --rights`.',

@@ -39,6 +39,7 @@ import { storageListInstructions, writeStorageLists } from './list-storages.ts';
 import { grantMissingPrivileges, PROXWARDEN_USER } from '../access/privileges.ts';
 import type { InitContext } from '../types.ts';
 import { storagesUsedIn, withRootClient } from '../access/update-privileges.ts';
+import { askOrDecline } from '../ask.ts';
 
 const LABEL_WIDTH = 12;
 const QUESTION = 'Set up the five-minute job?';
@@ -72,13 +73,12 @@ export async function offerFrequentJob(
   inventory: Inventory,
   facts: DoctorFacts,
 ): Promise<void> {
-  const { asker, flags, invocation, log } = context;
+  const { invocation, log } = context;
   const plan = planFrequentBackups(buildDoctorContext(inventory, facts));
   if (plan.gaining.length === 0) return;
   showPlan(plan, context);
   try {
-    if (asker !== null && !flags.yes && (await askYesNo(asker, QUESTION, false)))
-      return log(await applyPlan(plan, inventory, context));
+    if (await askOrDecline(context, QUESTION, false)) return log(await applyPlan(plan, inventory, context));
   } catch (error) {
     rethrowUnlessExpected(error, invocation.signal);
     log(`The five-minute job is not set up: ${messageOf(error)}`);
@@ -172,13 +172,13 @@ async function applyPlan(plan: FrequentPlan, inventory: Inventory, context: Init
 
 /** Shows the missing commands until the entries work. Returns false if the operator gives up, or can't be asked. */
 async function awaitStorages(root: PveApi, step: ClusterPlan, context: InitContext): Promise<boolean> {
-  const { asker, flags, invocation, log } = context;
+  const { invocation, log } = context;
   for (;;) {
     const commands = await missingCommands(root, step, context);
     if (commands.length === 0) return true;
     log(`\n${runAsRootText(step.cluster.name)}`);
     for (const command of commands) invocation.io.err(command);
-    if (asker === null || flags.yes || !(await askYesNo(asker, 'Have you run them?', true))) return false;
+    if (!(await askOrDecline(context, 'Have you run them?', true))) return false;
   }
 }
 

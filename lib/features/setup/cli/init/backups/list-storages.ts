@@ -6,7 +6,7 @@ import { backupStoragesIn } from '../../../../../model/inventory/backup-storages
 import type { Inventory, ProtectedGuest } from '../../../../../model/inventory/inventory.ts';
 import { FailedError, messageOf } from '../../../../../util/errors.ts';
 import { groupBy } from '../../../../../util/lists.ts';
-import { readRegularFile } from '../../../../../util/read-file.ts';
+import { readRegularText } from '../../../../../util/read-file.ts';
 import { listed } from '../../../../../util/text.ts';
 import { storageListValues } from '../../../../doctor/decide/backups/frequent-advice.ts';
 import type { StorageLists } from '../../../../doctor/decide/backups/frequent-plan.ts';
@@ -36,7 +36,7 @@ export function writeStorageLists(
 ): string[] {
   const hint = `edit it manually: ${storageListInstructions(lists).join('; ')}`;
   const edits = [...groupBy(lists, ({ guest }) => guest.file)].map(([file, inFile]) => {
-    const before = readRegularFile(file).bytes.toString('utf8');
+    const before = readRegularText(file);
     const after = withStorageLists(before, inFile, inventory);
     if (after === null)
       throw new FailedError(`cannot edit backup.storage in ${file} without losing a comment or an alias`, {

@@ -5,7 +5,7 @@ import { hostname } from 'node:os';
 import { join } from 'node:path';
 import type { Runtime } from '../../../../../model/runtime.ts';
 import { CLUSTER_FS } from '../../../../../state/directory/pmxcfs.ts';
-import { errnoOf } from '../../../../../state/durable.ts';
+import { errnoOf } from '../../../../../util/errors.ts';
 
 const NODE_DIRECTORY = `${CLUSTER_FS}/local`;
 
@@ -21,10 +21,10 @@ export async function localNodeAddress(runtime: Runtime): Promise<string | undef
 }
 
 /** Whether this machine is a node, and has the certificate with that fingerprint. */
-export function isLocalCertificate(sha256: string, directory = NODE_DIRECTORY): boolean {
+export function isLocalCertificate(sha256: string): boolean {
   return ['pveproxy-ssl.pem', 'pve-ssl.pem'].some((name) => {
     try {
-      return new X509Certificate(readFileSync(join(directory, name))).fingerprint256 === sha256;
+      return new X509Certificate(readFileSync(join(NODE_DIRECTORY, name))).fingerprint256 === sha256;
     } catch (error) {
       // Without a readable certificate, the operator compares the fingerprint.
       if (errnoOf(error) === undefined) throw error;

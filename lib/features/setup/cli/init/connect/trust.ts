@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { isAbsolute, relative, resolve, sep } from 'node:path';
 import { FailedError, InputError, messageOf } from '../../../../../util/errors.ts';
-import { readRegularFile } from '../../../../../util/read-file.ts';
+import { readRegularText } from '../../../../../util/read-file.ts';
 import { parseFingerprint } from '../../../../../inventory/addresses.ts';
 import type { Tls } from '../../../../../model/inventory/inventory.ts';
 import type { PeerCertificateInfo } from '../../../../../model/runtime.ts';
@@ -91,7 +91,7 @@ async function trustByCa(endpoint: string, given: string, context: InitContext):
 
 function readCa(path: string): string {
   try {
-    const pem = readRegularFile(path, { most: 1024 ** 2 }).bytes.toString('utf8');
+    const pem = readRegularText(path, { most: 1024 ** 2 });
     void new X509Certificate(pem);
     return pem;
   } catch (error) {

@@ -15,7 +15,7 @@ import { connectCluster } from '../../../../../cli/connect.ts';
 import { editInventoryFile, existingInventory } from '../inventory-file.ts';
 import type { StandaloneNode } from './standalone-nodes.ts';
 import type { InitContext } from '../types.ts';
-import { readRegularFile } from '../../../../../util/read-file.ts';
+import { readRegularText } from '../../../../../util/read-file.ts';
 
 export const MUTUAL_PRICE =
   "With ProxWarden on both nodes, each protects the other, and you confirm each failover. ProxWarden turns onboot off, and starts a node's guests itself after a boot. If the other node is down then, they wait until you confirm that it is off.";
@@ -52,7 +52,7 @@ export async function setUpMutual(
   const kept = await chooseKeptGuests(inventory, nodes, context);
   const texts = new Map<string, string>();
   const edit = (file: string, what: string, change: (text: string) => string | null): void => {
-    const text = change(texts.get(file) ?? readRegularFile(file).bytes.toString('utf8'));
+    const text = change(texts.get(file) ?? readRegularText(file));
     if (text === null)
       throw new FailedError(`cannot add ${what} to ${file}; nothing was changed`, {
         hint: 'add it manually, then run `proxwarden init --pair mutual`',

@@ -5,7 +5,6 @@
  */
 import { connectCluster } from '../../../../../cli/connect.ts';
 import { writeOutputFile } from '../../../../../cli/terminal/output-file.ts';
-import { askYesNo } from '../../../../../cli/terminal/prompt.ts';
 import {
   ONBOOT_DELAY_KEY,
   ONBOOT_DELAY_SECONDS,
@@ -14,7 +13,7 @@ import {
 import { switchesPower } from '../../../../../model/inventory/fence.ts';
 import type { Cluster, Inventory } from '../../../../../model/inventory/inventory.ts';
 import { FailedError, InputError, PveError } from '../../../../../util/errors.ts';
-import { readRegularFile } from '../../../../../util/read-file.ts';
+import { readRegularText } from '../../../../../util/read-file.ts';
 import { listed } from '../../../../../util/text.ts';
 import { setOnbootDelay } from '../../../install/onboot-delay.ts';
 import { withOwnAutostart, withPair } from '../../../inventory/edit-pair.ts';
@@ -23,6 +22,7 @@ import { findStandaloneNodes, type StandaloneNode } from './standalone-nodes.ts'
 import { MUTUAL_PRICE, mutualObstacle, setUpMutual } from './mutual.ts';
 import type { InitContext, PairMode } from '../types.ts';
 import { updateClusterPrivileges, withRootClient } from '../access/update-privileges.ts';
+import { askOrDecline } from '../ask.ts';
 
 const PRICES: Readonly<Record<PairMode, string>> = {
   automatic: `With a smart plug on each node, failover can be automatic, and onboot stays on. Each node then waits ${ONBOOT_DELAY_SECONDS} s at every boot (${ONBOOT_DELAY_KEY}), which gives ProxWarden time to turn off onboot for old copies. One risk remains (unseen-power-on): if a fenced node is powered on while ProxWarden is down or cannot reach it, the old copies start.`,
@@ -36,7 +36,7 @@ const PRICES: Readonly<Record<PairMode, string>> = {
  * commands.
  */
 export async function offerPairSetup(context: InitContext): Promise<void> {
-  const { asker, flags, log } = context;
+  const { flags, log } = context;
   if (flags.pair !== undefined) return setUpPair(flags.pair, context);
   const inventory = existingInventory(context);
   if (inventory === null || Object.keys(inventory.clusters).length < 2) return;
@@ -48,20 +48,20 @@ export async function offerPairSetup(context: InitContext): Promise<void> {
   log(
     '\nA stand-alone node starts its guests when it boots, including those that were failed over (split-brain). Failover is blocked until you choose how to prevent that.',
   );
-  const ask = async (question: string, fallback = false): Promise<boolean> =>
-    asker !== null && !flags.yes && askYesNo(asker, question, fallback);
   if ((await mutualObstacle(inventory, nodes, context)) === null) {
     log(PRICES.mutual);
-    if (await ask('Let each node protect the other?', true)) return setUpMutual(inventory, nodes, context);
+    if (await askOrDecline(context, 'Let each node protect the other?', true))
+      return setUpMutual(inventory, nodes, context);
     return log('onboot is unchanged. To choose later, run `proxwarden init --pair mutual`.');
   }
   if (nodes.length === 2) {
     log(PRICES.automatic);
     const question = `Accept that risk, and set the delay on ${listed(nodes.map(({ node }) => node))}?`;
-    if (nodes.every(hasPlug) && (await ask(question))) return setUpAutomatic(inventory, nodes, context);
+    if (nodes.every(hasPlug) && (await askOrDecline(context, question, false)))
+      return setUpAutomatic(inventory, nodes, context);
   }
   log(PRICES.manual);
-  if (await ask('Turn onboot off, and let ProxWarden start the guests?'))
+  if (await askOrDecline(context, 'Turn onboot off, and let ProxWarden start the guests?', false))
     return setUpManual(unprotected, context);
   log(
     'onboot is unchanged. To choose later, run `proxwarden init --pair manual`, or add the plugs and run `proxwarden init --pair automatic`.',
@@ -115,7 +115,7 @@ function startsOriginals({ guests }: Inventory, { cluster }: StandaloneNode): bo
 
 function setUpManual(nodes: readonly StandaloneNode[], { log }: InitContext): void {
   for (const { name, file } of nodes.map(({ cluster }) => cluster)) {
-    const text = withOwnAutostart(readText(file), name);
+    const text = withOwnAutostart(readRegularText(file), name);
     if (text === null) log(`Set \`defaults.failover.autostart: proxwarden\` for ${name} in ${file}.`);
     else {
       writeOutputFile(file, text, 'the file is unchanged');
@@ -130,7 +130,7 @@ async function setUpAutomatic(
   nodes: readonly StandaloneNode[],
   context: InitContext,
 ): Promise<void> {
-  const { asker, flags, log } = context;
+  const { flags, log } = context;
   for (const node of nodes) await ensureDelay(node, context);
   const clusters = nodes.map(({ cluster }) => cluster);
   const file = clusters.at(-1)?.file;
@@ -138,10 +138,9 @@ async function setUpAutomatic(
     log(
       'A plug that is off must stay off after a power outage. This setting is often called "restore last state".',
     );
-    const isConfirmed =
-      asker !== null && !flags.yes && (await askYesNo(asker, 'Do both plugs have that setting?', false));
+    const isConfirmed = await askOrDecline(context, 'Do both plugs have that setting?', false);
     const names = clusters.map(({ name }) => name);
-    writeOutputFile(file, withPair(readText(file), names, isConfirmed), 'the file is unchanged');
+    writeOutputFile(file, withPair(readRegularText(file), names, isConfirmed), 'the file is unchanged');
     log(`${file} now sets \`pair\`.`);
   }
   if (Object.values(inventory.guests).some(({ failover }) => failover.autostart === 'proxwarden'))
@@ -183,8 +182,4 @@ async function ensureDelay({ cluster, node }: StandaloneNode, context: InitConte
   log(
     `${node} now waits ${ONBOOT_DELAY_SECONDS} s at every boot. \`proxwarden uninstall --cluster ${cluster.name}\` undoes that.`,
   );
-}
-
-function readText(file: string): string {
-  return readRegularFile(file).bytes.toString('utf8');
 }

@@ -3,7 +3,7 @@
  * second or a later one is added.
  */
 import { InputError, messageOf, PveError, rethrowUnlessExpected } from '../../../../../util/errors.ts';
-import { readRegularFile } from '../../../../../util/read-file.ts';
+import { readRegularText } from '../../../../../util/read-file.ts';
 import { withBackupStorage, withRemoteStorages, withTargetNodes } from '../../../inventory/edit-nodes.ts';
 import type { Draft, StorageChoice, SurveyedCluster } from '../../../inventory/draft/draft.ts';
 import { backupStoragesIn } from '../../../../../model/inventory/backup-storages.ts';
@@ -94,10 +94,7 @@ export async function offerNewNode(
     const names: string[] = [];
     for (const { name, file, cluster: home } of Object.values(guests)) {
       if (home !== cluster.name) continue;
-      const changed = withTargetNodes(texts.get(file) ?? readRegularFile(file).bytes.toString('utf8'), name, [
-        place,
-        node,
-      ]);
+      const changed = withTargetNodes(texts.get(file) ?? readRegularText(file), name, [place, node]);
       if (changed === null) continue;
       texts.set(file, changed);
       names.push(name);

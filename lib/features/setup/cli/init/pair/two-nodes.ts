@@ -1,5 +1,4 @@
 /** Sets up two stand-alone nodes in one run: their backup storages, tokens, backup jobs and inventory files. */
-import { askYesNo } from '../../../../../cli/terminal/prompt.ts';
 import type { Inventory } from '../../../../../model/inventory/inventory.ts';
 import type { PveApi } from '../../../../../pve/api.ts';
 import { isLocalhost, isLoopback } from '../../../../../util/address.ts';
@@ -25,6 +24,7 @@ import { assertNewEndpoints, inventoryFileFor, writeNewFiles } from '../inventor
 import { planTokens } from '../access/privileges.ts';
 import type { ObtainedToken } from '../access/token.ts';
 import type { InitContext, InitResult } from '../types.ts';
+import { askOrDecline } from '../ask.ts';
 
 interface Connection {
   readonly cluster: string;
@@ -126,7 +126,7 @@ async function awaitBackupStorages(
   second: Connection,
   context: InitContext,
 ): Promise<Backups> {
-  const { asker, flags, invocation, log } = context;
+  const { flags, invocation, log } = context;
   for (;;) {
     const nodes = await Promise.all([surveyNode(first, context), surveyNode(second, context)]);
     const stores = storesOf(nodes);
@@ -142,11 +142,7 @@ async function awaitBackupStorages(
       for (const command of commands) invocation.io.err(`  ${command}`);
     }
     log('');
-    if (
-      asker === null ||
-      flags.yes ||
-      !(await askYesNo(asker, 'Do that in another terminal. Check again?', true))
-    )
+    if (!(await askOrDecline(context, 'Do that in another terminal. Check again?', true)))
       throw new BlockedError(
         `no backup storage would survive the failure of ${lacking.map(({ cluster }) => cluster).join(' or ')}; nothing was changed`,
         { hint: 'add the storages as shown above, then run `proxwarden init` again' },
