@@ -176,6 +176,8 @@ interface NodeSpec {
   readonly flags?: string;
   /** The number of logical processors. Default 2. */
   readonly cpus?: number | undefined;
+  /** False: no hardware virtualization, as on a node that is itself a VM without nesting. Default true. */
+  readonly kvm?: boolean | undefined;
   /** Default 0. */
   readonly swapMiB?: number | undefined;
   /** The node's PCI devices. Default: none is listed, and a VM may refer to any device. */

@@ -103,12 +103,20 @@ export function restoreCall(node: string, request: RestoreRequest): Call {
 /** The call that creates a VM. It sets only what a token created by `init` is allowed to set. */
 export function createVmCall(
   node: string,
-  { vmid, name, description, pool, nets, storage, diskMiB }: NewVm,
+  { vmid, name, description, pool, nets, storage, diskMiB, isEmulated }: NewVm,
 ): Call {
   return {
     method: 'POST',
     path: path('nodes', node, 'qemu'),
-    params: { vmid, name, description, pool, ...nets, scsi0: `${storage}:${diskMiB / 1024}` },
+    params: {
+      vmid,
+      name,
+      description,
+      pool,
+      ...nets,
+      scsi0: `${storage}:${diskMiB / 1024}`,
+      kvm: isEmulated === true ? false : undefined,
+    },
     what: `creation of VM ${vmid} on ${node}`,
     node,
   };

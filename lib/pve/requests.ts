@@ -60,4 +60,6 @@ export interface NewVm extends Required<Pick<RestoreRequest, 'vmid' | 'descripti
   readonly storage: string;
   readonly name: string;
   readonly diskMiB: number;
+  /** Sets `kvm: 0`, which needs VM.Config.HWType. */
+  readonly isEmulated?: boolean;
 }

@@ -38,6 +38,10 @@ export function mappingsOf({ spec }: World): Mapping[] {
 
 /** Fails the task if the node lacks the processors, devices, directories or memory that the VM needs. */
 export function demandHardware(world: World, node: string, { values }: GuestConfig): void {
+  if (values.get('kvm') !== '0' && world.spec.nodes.find(({ name }) => name === node)?.kvm === false)
+    throw new TaskFailure(
+      'KVM virtualisation configured, but not available. Either disable in VM configuration or enable in BIOS.',
+    );
   const cpus = cpusOf(world, node);
   // `vcpus` does not lower the number that Proxmox compares.
   if (Number(values.get('sockets') ?? 1) * Number(values.get('cores') ?? 1) > cpus)

@@ -44,6 +44,7 @@ const Node = z.union([
     flags: z.string().optional(),
     bridges: z.array(z.strictObject({ name: z.string(), ports: z.string().exactOptional() })).optional(),
     cpus: z.number().optional(),
+    kvm: z.boolean().optional(),
     swapMiB: z.number().optional(),
     pci: z.array(z.strictObject({ id: z.string(), class: z.string(), name: z.string() })).optional(),
   }),
@@ -253,6 +254,7 @@ export function worldOf(file: ClusterFile, net = 0): WorldSpec {
         ...(flags === undefined ? {} : { flags }),
         ...('bridges' in node && node.bridges !== undefined ? { bridges: node.bridges } : {}),
         cpus: 'cpus' in node ? node.cpus : undefined,
+        kvm: 'kvm' in node ? node.kvm : undefined,
         swapMiB: 'swapMiB' in node ? node.swapMiB : undefined,
         pci: 'pci' in node ? node.pci : undefined,
       };

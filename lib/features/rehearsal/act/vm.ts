@@ -18,6 +18,8 @@ import type { ActContext } from '../../../act/operation/context.ts';
 import { setTags } from '../../../act/operation/read-back.ts';
 import { quorateApi, type OperationContext } from '../../../act/operation/steps.ts';
 import { runTask } from '../../../act/operation/task.ts';
+import { netLines } from '../../../pve/replies/parse.ts';
+import { isOn } from '../../../pve/replies/scalars.ts';
 
 const DISK_MIB = 8;
 
@@ -26,6 +28,8 @@ export interface RehearsalVmPlan extends Pick<DrillPlan, 'guest' | 'copy' | 'net
   readonly volid: null;
   /** The storage for its disk. */
   readonly storage: string;
+  /** Its model runs without KVM, which the nodes may lack. */
+  readonly isEmulated: boolean;
 }
 
 /** Throws FailedError if the node cannot host the VM. */
@@ -58,13 +62,15 @@ export async function planRehearsalVm(
   const preferred = storages.find(({ storage }) => storage === restoreStorage);
   const { storage } = preferred ?? storages[0] ?? {};
   if (storage === undefined) throw new FailedError(`no storage for VM disks was found on ${node}`);
+  const config = await api.config(current.node, current.vmid, { signal });
   return {
     guest: rehearsalGuest(
       { ...like, failover: { ...like.failover, restoreVia: 'api', mountStorage: {} } },
       { cluster, vmids, nodes },
     ),
     copy: { cluster, node, vmid: vmids[0] ?? 0, type: 'qemu', epoch: 0 },
-    nets: rehearsalVmNets(await api.nets(current.node, { vmid: current.vmid }, { signal })),
+    nets: rehearsalVmNets(netLines(config)),
+    isEmulated: !isOn(config.values['kvm'] ?? '1'),
     volid: null,
     storage,
     standby: undefined,
@@ -75,7 +81,7 @@ export async function planRehearsalVm(
 export async function createRehearsalVm(
   context: OperationContext,
   record: StepRecord,
-  { copy, nets, storage }: RehearsalVmPlan,
+  { copy, nets, storage, isEmulated }: RehearsalVmPlan,
   what: string,
 ): Promise<string> {
   const { op, signal } = context;
@@ -88,7 +94,16 @@ export async function createRehearsalVm(
     issue: (api: PveApi) =>
       api.createVm(
         node,
-        { vmid, name: 'rehearsal', description, pool: DRILL_POOL, nets, storage, diskMiB: DISK_MIB },
+        {
+          vmid,
+          name: 'rehearsal',
+          description,
+          pool: DRILL_POOL,
+          nets,
+          storage,
+          diskMiB: DISK_MIB,
+          isEmulated,
+        },
         { signal },
       ),
   });

@@ -1,0 +1,6 @@
+- cron
+- answer pve1
+- answer Enter
+- run rehearse pve1
+- expect exit 0
+- expect running home on pve1
