@@ -1,6 +1,6 @@
 /** Lists the backups of all of a guest's copies on its backup storages, with their archived configs. Read-only. */
 import { viewForBackups } from '../../observe/backups/backup-view.ts';
-import { lineagesAt } from '../../model/cluster/guest-lookup.ts';
+import { lineAt } from '../../model/cluster/guest-lookup.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { Lineage } from '../../model/copies/lineage.ts';
@@ -123,6 +123,6 @@ export async function listGuestBackups(
   const backups = found.filter(
     (listed) => vmids.has(listed.vmid) || listed.archived?.lineage?.container === name,
   );
-  const line = lineagesAt(view, current.vmid).find((l) => l.node === current.node)?.line ?? null;
+  const line = lineAt(view, current) ?? null;
   return { current, problems, macs, line, backups: backups.toSorted(byPreference(guest)), nodes };
 }

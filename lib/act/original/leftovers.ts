@@ -20,7 +20,7 @@ import { runReconcileOperation } from '../operation/reconcile-operation.ts';
 import { removeGuard } from './ha-guard.ts';
 import { restoreOnbootByApi } from './restore-onboot.ts';
 import { moveConfigBack } from './move-config.ts';
-import { detailOf, detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { detailOf, detailOfCopy, listedAt } from '../../model/cluster/guest-lookup.ts';
 import { unretire } from './retire.ts';
 import type { ReconcileFinding } from './finding.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
@@ -152,9 +152,9 @@ export function wronglyRetiredFinding(
   observation: Observation,
 ): ReconcileFinding | null {
   if (current === null || pending.length > 0 || problems.length > 0) return null;
-  const { cluster, node, vmid } = current;
+  const { cluster, node } = current;
   const view = observation.clusters[cluster];
-  const listed = view?.guests.find((g) => g.node === node && g.vmid === vmid);
+  const listed = listedAt(view, current);
   if (view === undefined || listed === undefined || listed.lock !== null) return null;
   const detail = detailOf(view, current);
   if (!listed.tags.includes(RETIRED_TAG) && (detail === undefined || !isRetired(detail))) return null;

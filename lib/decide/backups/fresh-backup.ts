@@ -15,6 +15,7 @@ import {
 } from '../../model/inventory/backup-storages.ts';
 import { storagesForMove } from './storages.ts';
 import { knownMacs } from './identity.ts';
+import { listedAt } from '../../model/cluster/guest-lookup.ts';
 
 /** A guest may grow by this factor between two backups. */
 const GROWTH_FACTOR = 1.2;
@@ -115,7 +116,7 @@ export function backupSpaceProblem(
   const last = backups
     .filter((b) => b.cluster === cluster && b.storage === id && b.vmid === vmid && b.unfinished === null)
     .toSorted((a, b) => b.at - a.at)[0];
-  const used = view.guests.find((g) => g.vmid === vmid && g.node === node)?.diskUsed ?? null;
+  const used = listedAt(view, { node, vmid })?.diskUsed ?? null;
   // A backup server stores only the changes, so the last backup's size says nothing about the next one.
   const incremental = storage?.type === 'pbs' && last !== undefined;
   const need = incremental ? 1 : last !== undefined ? last.size * GROWTH_FACTOR : used;

@@ -75,7 +75,7 @@ function activeStorage(seen: Seen, { cluster, node }: Target, storage: string): 
   return here?.shared === true && isUnlisted(seen, cluster, storage) ? undefined : here;
 }
 
-function isUnlisted({ unlisted = [] }: Seen, cluster: string, storage: string): boolean {
+export function isUnlisted({ unlisted = [] }: Seen, cluster: string, storage: string): boolean {
   return unlisted.some((entry) => entry.cluster === cluster && entry.storage === storage);
 }
 

@@ -3,7 +3,7 @@ import { attemptsOf, type AbandonedCopy, type Attempts } from '../../model/copie
 import { storedKind } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
-import { detailOfCopy, guestsAt } from '../../model/cluster/guest-lookup.ts';
+import { detailOfCopy, guestsAt, listedAt } from '../../model/cluster/guest-lookup.ts';
 import { identifiersOf, identifyGuest, isRecordOf, type Subject } from './identity.ts';
 import { listedPlace, olderRecordedCopies } from './recorded-copies.ts';
 import {
@@ -18,13 +18,13 @@ import {
 import { findGuard } from './ha-guard.ts';
 import { lineageClaims, type LineageClaim } from './trusted-lineage.ts';
 import { migratedCopies, locateKnownCopy } from './migrated.ts';
-import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import { isRetired, type Lineage } from '../../model/copies/lineage.ts';
 import { isVolid } from '../../model/cluster/volid.ts';
 import { isSameLocation, isSameVmid, viewsOf } from './clusters-and-vmids.ts';
 import { identifyOwnVmidOccupant, type OwnVmidOccupant } from './own-vmid.ts';
-import { copyKey, copyName, parseCopyKey } from './names.ts';
+import { copyKey, copyName, copyOfKey } from './names.ts';
 import {
   driftProblems,
   unreadableConfigProblems,
@@ -71,13 +71,8 @@ export function tookOverFrom(
   { cluster, supersedes, epoch }: Lineage,
   old: Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type' | 'epoch'>,
 ): boolean {
-  const before = parseCopyKey(supersedes);
-  return (
-    before !== null &&
-    before.epoch === old.epoch &&
-    epoch > old.epoch &&
-    isSameLocation({ ...before, cluster: before.cluster ?? cluster }, old)
-  );
+  const before = copyOfKey(supersedes, cluster);
+  return before?.epoch === old.epoch && epoch > old.epoch && isSameLocation(before, old);
 }
 
 /**
@@ -228,10 +223,8 @@ function withIdentities(subject: Subject & { readonly observation: Observation }
 
 /** The copy that took over under the guest's own vmid, according to this lineage line. */
 function successorOnOwnVmid({ cluster, next, operation }: Lineage): Copy[] {
-  const key = next === undefined ? null : parseCopyKey(next);
-  return key === null
-    ? []
-    : [{ ...key, cluster: key.cluster ?? cluster, phase: 'live', since: 0, operation }];
+  const key = next === undefined ? null : copyOfKey(next, cluster);
+  return key === null ? [] : [{ ...key, phase: 'live', since: 0, operation }];
 }
 
 /**
@@ -250,14 +243,10 @@ function addUnreadableCopy(subject: Subject, known: Copy, found: Copy[]): boolea
         ) === true),
   );
   if (isReplaced || view === undefined) return true;
-  const isThere = listsVmid(view, known) && identifyGuest(subject, known, true) !== 'standby';
+  const isThere = listedAt(view, known) !== undefined && identifyGuest(subject, known, true) !== 'standby';
   if (isThere || outdatedAt(view, known) !== undefined) found.push(known);
   // A higher epoch in the cluster always overrides the state.
   return !view.quorate || found.some((i) => i === known || (i.epoch > known.epoch && i.phase === 'live'));
-}
-
-function listsVmid(view: ClusterView, { node, vmid }: Pick<Copy, 'node' | 'vmid' | 'type'>): boolean {
-  return guestsAt(view, vmid).some((guest) => guest.node === node);
 }
 
 /**
@@ -287,14 +276,12 @@ export function isUnstarted(copy: Copy, record: Attempts | undefined): boolean {
 
 /** Whether the copy's cluster lists a guest with its vmid on its node. */
 export function isListed(copy: Copy, observation: Observation): boolean {
-  const view = observation.clusters[copy.cluster];
-  return view !== undefined && listsVmid(view, copy);
+  return listedAt(observation.clusters[copy.cluster], copy) !== undefined;
 }
 
 /** Whether the copy is running or has ever been started. If so, it counts like any other copy. */
 function wasStarted(copy: Copy, observation: Observation): boolean {
-  const view = observation.clusters[copy.cluster];
-  const listed = view && guestsAt(view, copy.vmid).find(({ node }) => node === copy.node);
+  const listed = listedAt(observation.clusters[copy.cluster], copy);
   const detail = detailOfCopy(observation, copy);
   const task = detail?.lastTask ?? null;
   return (

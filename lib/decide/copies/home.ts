@@ -3,7 +3,7 @@ import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts'
 import { lineageClaims } from './trusted-lineage.ts';
 import { fail, pass } from '../gate.ts';
 import type { Copies } from './find-copies.ts';
-import { copyKey, parseCopyKey } from './names.ts';
+import { copyKey, copyOfKey } from './names.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Gate, Verdict } from '../../model/decision.ts';
 
@@ -22,10 +22,7 @@ export function homeOf(
   const known = [
     ...(current === null ? [] : [current]),
     ...superseded,
-    ...lines.flatMap(({ cluster, supersedes }) => {
-      const before = parseCopyKey(supersedes);
-      return before === null ? [] : [{ ...before, cluster: before.cluster ?? cluster }];
-    }),
+    ...lines.flatMap(({ cluster, supersedes }) => copyOfKey(supersedes, cluster) ?? []),
   ].filter((i) => i.cluster === guest.cluster);
   // With `same-vmid` every copy has the original's vmid. Otherwise the guest that has it is at home, also after a
   // migration.

@@ -4,7 +4,7 @@
  * an operator's test restore has the same MAC addresses, and Proxmox VE gives a free vmid to the next new guest. Pure.
  */
 import { guestLabel, isSameKind } from '../../model/cluster/guest-kind.ts';
-import { detailOf, detailOfCopy, detailsAt, guestsAt } from '../../model/cluster/guest-lookup.ts';
+import { detailOf, detailOfCopy, detailsAt, guestsAt, listedAt } from '../../model/cluster/guest-lookup.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import type { Mismatch } from '../../model/copies/known-guest.ts';
 import { isRetired, lineageMatchesGuest, parseLineage, PROXWARDEN_TAG } from '../../model/copies/lineage.ts';
@@ -46,7 +46,7 @@ export type Identity = 'copy' | 'altered' | 'lookalike' | 'unrelated' | 'standby
 export function identifyGuest(subject: Subject, place: Place, isRecorded: boolean): Identity {
   const view = subject.observation.clusters[place.cluster];
   const detail = detailOf(view, place);
-  const listed = view && guestsAt(view, place.vmid).find(({ node }) => node === place.node);
+  const listed = listedAt(view, place);
   const remembered = recordedMismatch(subject.record, place);
   const altered = remembered?.isDismissed === true ? 'unrelated' : 'altered';
   if (!isSameKind(detail ?? listed ?? place, place)) return 'unrelated';

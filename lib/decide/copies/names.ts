@@ -28,3 +28,12 @@ export function parseCopyKey(
   if (node === undefined || vmid === undefined || epoch === undefined) return null;
   return { cluster, node, vmid: Number(vmid), epoch: Number(epoch) };
 }
+
+/** The copy that a key names in a lineage line of that cluster; null: the key is invalid. */
+export function copyOfKey(
+  key: string,
+  writtenIn: string,
+): Pick<Copy, 'cluster' | 'node' | 'vmid' | 'epoch'> | null {
+  const parts = parseCopyKey(key);
+  return parts && { ...parts, cluster: parts.cluster ?? writtenIn };
+}

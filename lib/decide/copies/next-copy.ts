@@ -3,7 +3,7 @@
  * Pure.
  */
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { detailOf, guestsAt, lineagesAt } from '../../model/cluster/guest-lookup.ts';
+import { detailOf, guestsAt, lineAt } from '../../model/cluster/guest-lookup.ts';
 import { lineageMatchesGuest } from '../../model/copies/lineage.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
@@ -88,7 +88,7 @@ function isVmidOccupied(guest: ProtectedGuest, view: GuestsView, vmid: number, h
   if (guest.failover.othersVmids?.includes(vmid) === true) return true;
   return guestsAt(view, vmid).some((ref) => {
     const at = { cluster: view.cluster, node: ref.node, vmid };
-    const line = lineagesAt(view, vmid).find((l) => l.node === ref.node)?.line;
+    const line = lineAt(view, ref);
     if (line !== undefined)
       return line.container !== guest.name || !lineageMatchesGuest(line, at) || line.epoch <= highest;
     const detail = detailOf(view, ref);

@@ -3,7 +3,7 @@ import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Gate, Copy } from '../../model/decision.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
-import { detailOf, guestsAt, lineagesAt } from '../../model/cluster/guest-lookup.ts';
+import { detailOf, guestsAt, lineagesAt, listedAt } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import {
   missedFailoversIn,
@@ -56,8 +56,7 @@ export function findOutdatedEntries(
     const missed = nodesThatMissedFailover(record, state);
     if (online.every((node) => missed.includes(node))) return [{ container, copy, cause: 'missed' }];
     // A node that has just failed is still listed as online. Its config is then unread, not lost.
-    const isUnread =
-      !apiResponds(view, copy.node) && guestsAt(view, copy.vmid).some(({ node }) => node === copy.node);
+    const isUnread = !apiResponds(view, copy.node) && listedAt(view, copy) !== undefined;
     return online.includes(copy.node) && !isUnread ? [{ container, copy, cause: 'lost' }] : [];
   });
 }
@@ -87,9 +86,7 @@ function hasConfig(view: ClusterView, copy: Copy, original: number): boolean {
  * Whether this is a recorded copy of which an outdated view has no config at all, so that nothing there can start it.
  */
 export function hasNoConfig(view: ClusterView, copy: Pick<Copy, 'node' | 'vmid'>): boolean {
-  return (
-    outdatedAt(view, copy) !== undefined && guestsAt(view, copy.vmid).every(({ node }) => node !== copy.node)
-  );
+  return outdatedAt(view, copy) !== undefined && listedAt(view, copy) === undefined;
 }
 
 /** Whether a recorded copy runs without its config. Only then is an older copy that runs not the only one. */

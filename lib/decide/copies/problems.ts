@@ -9,7 +9,7 @@ import {
   detailsInVmidFamily,
   guestsAt,
   guestsInVmidFamily,
-  lineagesAt,
+  lineAt,
 } from '../../model/cluster/guest-lookup.ts';
 import { lineageMatchesGuest } from '../../model/copies/lineage.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
@@ -29,7 +29,7 @@ import {
   type Subject,
 } from './identity.ts';
 import { lowestEpochOf, mayBeLaterCopyVmid } from './next-copy.ts';
-import { parseCopyKey } from './names.ts';
+import { copyOfKey } from './names.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 
 /** The inventory and the lineage lines must agree on the vmid, and no other guest's line may claim that vmid. */
@@ -46,10 +46,10 @@ export function driftProblems(
   for (const { cluster, lineages } of Object.values(observation.clusters))
     for (const { node, vmid, line, type } of lineages) {
       if (!lineageMatchesGuest(line, { cluster, node, vmid })) continue;
-      const before = parseCopyKey(line.supersedes);
+      const before = copyOfKey(line.supersedes, cluster);
       if (line.container === name) {
         if (before?.epoch === 0) originals.add(before.vmid);
-      } else if (before?.vmid === guest.vmid && (before.cluster ?? cluster) === home && !taken)
+      } else if (before?.vmid === guest.vmid && before.cluster === home && !taken)
         problems.push(
           `${guestLabel({ ...guest, type })} was replaced by a copy of ${line.container} (${guestLabel({ vmid, type })} on ${node}); was ${line.container} renamed in the inventory?`,
         );
@@ -135,11 +135,10 @@ function supersededLocations(
   name: string,
   observation: Observation,
 ): { cluster: string; node: string; vmid: number }[] {
-  return Object.values(observation.clusters).flatMap(({ cluster: here, lineages }) =>
-    lineages.flatMap(({ line }) => {
-      const before = line.container === name ? parseCopyKey(line.supersedes) : null;
-      return before === null ? [] : [{ ...before, cluster: before.cluster ?? here }];
-    }),
+  return Object.values(observation.clusters).flatMap(({ cluster, lineages }) =>
+    lineages.flatMap(({ line }) =>
+      line.container === name ? (copyOfKey(line.supersedes, cluster) ?? []) : [],
+    ),
   );
 }
 
@@ -162,7 +161,7 @@ export function missingLineageProblems(
     const { node, vmid, type } = detail;
     if ((type ?? 'lxc') !== ours || found.some((i) => isSameLocation(i, { cluster, node, vmid }))) return [];
     // Lines of other guests and of migrated copies are already reported as drift; in other clusters they don't matter.
-    const line = lineagesAt(view, vmid).find((l) => l.node === node)?.line;
+    const line = lineAt(view, detail);
     if (
       line !== undefined &&
       (line.container !== guest.name || line.vmid === vmid) &&

@@ -1,11 +1,11 @@
 /** Keeps track of a guest's copies and identifiers between runs, so that none is lost when its notes can't be read. Pure. */
 import { storedKind } from '../../model/cluster/guest-kind.ts';
-import { detailOfCopy, guestsAt, lineagesAt } from '../../model/cluster/guest-lookup.ts';
+import { detailOfCopy, guestsAt, lineAt } from '../../model/cluster/guest-lookup.ts';
 import { isRetired, lineageMatchesGuest, type Lineage } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
 import { isSameVmid } from './clusters-and-vmids.ts';
 import type { Place, Subject } from './identity.ts';
-import { parseCopyKey } from './names.ts';
+import { copyOfKey } from './names.ts';
 
 /**
  * The older copies that no readable line describes, but that still exist: those in the state, and those that a line
@@ -21,9 +21,9 @@ export function olderRecordedCopies(
   if (newest === undefined) return [];
   const recorded = record?.known?.copies ?? [];
   const named = lines.flatMap(({ cluster, supersedes, epoch }): Copy[] => {
-    const key = epoch > (record?.known?.line?.epoch ?? 0) ? parseCopyKey(supersedes) : null;
+    const key = epoch > (record?.known?.line?.epoch ?? 0) ? copyOfKey(supersedes, cluster) : null;
     if (key === null || key.epoch === 0) return [];
-    const at = { ...key, cluster: key.cluster ?? cluster, ...storedKind(newest) };
+    const at = { ...key, ...storedKind(newest) };
     const detail = detailOfCopy(observation, at);
     return detail === undefined || isRetired(detail)
       ? [{ ...at, phase: 'live', since: 0, operation: null }]
@@ -52,8 +52,7 @@ export function listedPlace({ observation }: Subject, at: Omit<Place, 'node'>): 
 
 /** The copy's own lineage line; undefined: it has none, or it was not read. */
 export function lineOf({ guest, observation }: Subject, copy: Copy): Lineage | undefined {
-  const view = observation.clusters[copy.cluster];
-  const line = view && lineagesAt(view, copy.vmid).find(({ node }) => node === copy.node)?.line;
+  const line = lineAt(observation.clusters[copy.cluster], copy);
   return line?.container === guest.name && line.epoch === copy.epoch && lineageMatchesGuest(line, copy)
     ? line
     : undefined;

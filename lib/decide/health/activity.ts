@@ -2,7 +2,7 @@
  * Recognises a guest that fails its checks while it is working: an update, a migration of its database or a file system
  * check stops the service, and a restart would interrupt it halfway. Pure; times are epoch milliseconds.
  */
-import { guestsAt } from '../../model/cluster/guest-lookup.ts';
+import { listedAt } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -25,9 +25,7 @@ export function updateActivity(
 ): Activity | undefined {
   // An outage gets the delay once, even if its service responds briefly.
   if (firstFailureAt === null) return down ? before : undefined;
-  const view = clusters[current?.cluster ?? ''];
-  if (current === null || view === undefined) return before;
-  const listed = guestsAt(view, current.vmid).find(({ node }) => node === current.node);
+  const listed = current === null ? undefined : listedAt(clusters[current.cluster], current);
   if (listed?.status !== 'running') return before;
   const { cpuCores = 0, ioBytes: bytes } = listed;
   if (bytes === undefined) return before;

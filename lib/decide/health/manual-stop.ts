@@ -1,6 +1,6 @@
 /** Recognises a manually stopped guest. That is not a failure, whatever its checks report. Pure. */
 import { isHaSidOf, isTask } from '../../model/cluster/guest-kind.ts';
-import { detailOf } from '../../model/cluster/guest-lookup.ts';
+import { detailOf, listedAt } from '../../model/cluster/guest-lookup.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { isGuardInPlace, hasGuardComment } from '../copies/ha-guard.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
@@ -47,7 +47,7 @@ export function manualStopReason(
   const view = observation.clusters[cluster];
   if (view === undefined) return null;
   const detail = detailOf(view, current);
-  const listed = view.guests.find((g) => g.vmid === vmid && g.node === node)?.status;
+  const listed = listedAt(view, current)?.status;
   if (detail === undefined ? listed === 'running' : detail.status !== 'stopped') return null;
   const task = detail?.lastTask ?? lastListedTask(view, node, vmid);
   if (detail?.lock === 'suspended')

@@ -7,7 +7,7 @@ import { isTask } from '../../model/cluster/guest-kind.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { detailOf, guestsAt } from '../../model/cluster/guest-lookup.ts';
+import { detailOf, listedAt } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Outage } from '../../model/state/outage.ts';
 import type { GuestState } from '../../model/state/state.ts';
@@ -89,8 +89,7 @@ function hasKnownCause(
 ): boolean {
   const view = current === null ? undefined : observation.clusters[current.cluster];
   if (current === null || view === undefined) return false;
-  const listed = guestsAt(view, current.vmid).find(({ node }) => node === current.node);
-  if ((detailOf(view, current)?.lock ?? listed?.lock ?? null) !== null) return true;
+  if ((detailOf(view, current)?.lock ?? listedAt(view, current)?.lock ?? null) !== null) return true;
   return (view.powerTasks ?? []).some(
     ({ type, vmid, node, startedAt }) =>
       vmid === current.vmid &&

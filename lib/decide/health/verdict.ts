@@ -5,7 +5,7 @@ import type { NetworkContext } from '../../model/state/network-position.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { formatDuration } from '../../util/units.ts';
 import { endpointDisagreement } from '../nodes/disagreement.ts';
-import { detailOf, detailOfCopy, guestsAt } from '../../model/cluster/guest-lookup.ts';
+import { detailOf, detailOfCopy, listedAt } from '../../model/cluster/guest-lookup.ts';
 import { respondingGuestOn } from '../nodes/signs-of-life.ts';
 import { stallReason } from './stalled-vm.ts';
 import { recordedManualStop, manualStopReason } from './manual-stop.ts';
@@ -179,8 +179,7 @@ function failingOnOnlineNodes(
 }
 
 function isStopped(observation: Observation, at: Copy): boolean {
-  const view = observation.clusters[at.cluster];
-  return view !== undefined && guestsAt(view, at.vmid).find((g) => g.node === at.node)?.status === 'stopped';
+  return listedAt(observation.clusters[at.cluster], at)?.status === 'stopped';
 }
 
 /** The state's part of the input. */

@@ -1,7 +1,7 @@
 /** Collects the evidence about one copy and its node: the columns of the truth table in proof.ts. Pure. */
 import { guestLabel, haSid, isHaSidOf, type GuestKind } from '../../model/cluster/guest-kind.ts';
 import type { Situation } from '../../model/situation.ts';
-import { detailOf } from '../../model/cluster/guest-lookup.ts';
+import { detailOf, listedAt } from '../../model/cluster/guest-lookup.ts';
 import { endpointDisagreement } from '../nodes/disagreement.ts';
 import { unverifiedFences } from '../nodes/verified-fences.ts';
 import { isForeign } from '../nodes/foreign-responses.ts';
@@ -231,7 +231,7 @@ function gapsForStopped(
  * list is sufficient for a message.
  */
 function unreadDetailText(view: ClusterView, { node, vmid, type }: ProofInput['copy']): string {
-  const listed = view.guests.find((g) => g.node === node && g.vmid === vmid);
+  const listed = listedAt(view, { node, vmid });
   const listNote = listed === undefined ? '' : `; the cluster lists it as ${listed.status}`;
   return `the state of ${guestLabel({ vmid, type })} was not read from its node${listNote}`;
 }

@@ -1,6 +1,7 @@
 /** Finds guests and their details by vmid, without scanning the whole view for each guest. Pure. */
 import type { ClusterView, GuestDetail, GuestView, Observation } from './observation.ts';
 import { POOL_STEP } from '../inventory/vmid-pool.ts';
+import type { Lineage } from '../copies/lineage.ts';
 
 /** Up to this length, a search through a list is faster than an index. */
 const LINEAR_SEARCH_MAX = 32;
@@ -92,6 +93,19 @@ export function lineagesAt(view: Pick<ClusterView, 'lineages'>, vmid: number): C
 
 type GuestList = Pick<ClusterView, 'guests'> | undefined;
 type ListedGuest = Pick<GuestView, 'node' | 'vmid'>;
+
+/** The cluster list's entry for the guest at this place; undefined: it is not listed there. */
+export function listedAt(view: GuestList, { node, vmid }: ListedGuest): GuestView | undefined {
+  return view && guestsAt(view, vmid).find((guest) => guest.node === node);
+}
+
+/** The lineage line of the guest at this place; undefined: it has none, or it was not read. */
+export function lineAt(
+  view: Pick<ClusterView, 'lineages'> | undefined,
+  { node, vmid }: ListedGuest,
+): Lineage | undefined {
+  return view && lineages.at(view.lineages, vmid).find((entry) => entry.node === node)?.line;
+}
 
 /** Bytes of memory that a guest uses, from the cluster's resource list; null: not running, or not reported. */
 export function memoryUsedBy(view: GuestList, guest: ListedGuest): number | null {

@@ -4,7 +4,7 @@
  */
 import { DRILL_TAG, hasDrillLine, isDrillVmid } from './drill.ts';
 import { lineageMatchesGuest, parseLineage, PROXWARDEN_TAG, type Lineage } from './lineage.ts';
-import { detailOf, lineagesAt } from '../cluster/guest-lookup.ts';
+import { detailOf, lineAt } from '../cluster/guest-lookup.ts';
 import type { ClusterView, GuestView } from '../cluster/observation.ts';
 import { REHEARSAL_GUEST_NAME } from '../rehearsal.ts';
 import { parseStandby, STANDBY_TAG } from './standby.ts';
@@ -54,6 +54,6 @@ export function roleOf({ node, vmid, tags }: ListedGuest, notes?: GuestNotes): G
 
 /** The role of a listed guest, by what the view has read of it. */
 export function roleInView(view: ClusterView, guest: ListedGuest): GuestRole {
-  const line = lineagesAt(view, guest.vmid).find(({ node }) => node === guest.node)?.line ?? null;
+  const line = lineAt(view, guest) ?? null;
   return roleOf(guest, { cluster: view.cluster, line, description: detailOf(view, guest)?.description });
 }

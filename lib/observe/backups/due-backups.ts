@@ -17,6 +17,7 @@ import { nextToInspect } from '../../decide/backups/to-inspect.ts';
 import { backupStoragesIn, hasSeveralStorages } from '../../model/inventory/backup-storages.ts';
 import { isFrequentStorage } from '../../model/cluster/frequent-storage.ts';
 import { groupBy } from '../../util/lists.ts';
+import { isUnlisted } from '../../decide/backups/storages.ts';
 
 /**
  * Reads the backups of the `due` guests with one listing per storage, regardless of the number of guests. If a copy has
@@ -88,10 +89,7 @@ async function listBackups(
       const view = observation.clusters[cluster];
       const api = apis.get(cluster);
       if (view === undefined || api === undefined || view.via === null) return [];
-      const unlisted = (observation.unlisted ?? []).some(
-        (u) => u.cluster === cluster && u.storage === storage,
-      );
-      if (unlisted) return [];
+      if (isUnlisted(observation, cluster, storage)) return [];
       const hasAlternatives = users.every(({ guest }) => hasSeveralStorages(guest));
       // Each node has its own content there, which no other node could restore.
       if (hasAlternatives && view.storages.filter((s) => s.storage === storage && !s.shared).length > 1) {

@@ -1,7 +1,7 @@
 /** Reads details beyond the cluster's lists: individual copies, and the backups of unhealthy guests. */
 import { addHardware } from './hardware.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
-import { guestsAt, guestsInVmidFamily } from '../../model/cluster/guest-lookup.ts';
+import { guestsAt, guestsInVmidFamily, listedAt } from '../../model/cluster/guest-lookup.ts';
 import { assess } from '../../decide/decide.ts';
 import type { Assessment } from '../../decide/decision-input.ts';
 import { trackedGuests } from '../../decide/copies/removed-guests.ts';
@@ -131,8 +131,7 @@ export function planDetailReads(input: ObserveInput, observation: Observation): 
     if (homeView !== undefined && !all.some((copy) => isSameVmid(copy, guest)))
       for (const ref of guestsAt(homeView, guest.vmid)) addTo(details, guest.cluster, ref);
     for (const copy of all) {
-      const copyView = observation.clusters[copy.cluster];
-      const ref = copyView && guestsAt(copyView, copy.vmid).find((g) => g.node === copy.node);
+      const ref = listedAt(observation.clusters[copy.cluster], copy);
       if (
         trouble ||
         unknown ||
