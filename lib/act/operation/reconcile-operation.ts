@@ -9,38 +9,39 @@ import { runStep, type Step } from './steps.ts';
 import { createOperation } from './create.ts';
 
 /**
- * Runs the operation and returns whether it succeeded. A failed step is reported, and the next run retries. Errors that
- * are not step failures are rethrown.
+ * Returns a function that runs the operation and resolves to whether it succeeded. A failed step is reported, and the
+ * next run retries. Errors that are not step failures are rethrown.
  */
-export async function runReconcileOperation(
-  context: ActContext,
+export function reconcileAction(
   guest: ProtectedGuest,
   reason: string,
-  steps: (op: Operation) => Step[],
+  steps: readonly Step[],
   data: Partial<Operation['data']> = {},
   oldCopy?: OldCopy,
-): Promise<boolean> {
-  const { operations, runtime, reporter } = context;
-  const op = createOperation(context, guest, { kind: 'reconcile', reason, action: null, data });
-  try {
-    for (const step of steps(op)) await runStep({ ...context, op, guest }, step);
-    endOperation(op, 'done', runtime.clock.now());
-    reporter.report({
-      kind: 'reconciled',
-      container: guest.name,
-      text: reason,
-      ...(oldCopy === undefined ? {} : { oldCopy }),
-    });
-  } catch (error) {
-    rethrowUnlessStepFailed(error, context.signal);
-    endOperation(op, 'failed', runtime.clock.now());
-    reporter.report({
-      kind: 'note',
-      level: 'warn',
-      container: guest.name,
-      text: `${reason}: ${messageOf(error)}; the next run retries`,
-    });
-  }
-  operations.save(op);
-  return op.status === 'done';
+): (context: ActContext) => Promise<boolean> {
+  return async (context) => {
+    const { operations, runtime, reporter } = context;
+    const op = createOperation(context, guest, { kind: 'reconcile', reason, action: null, data });
+    try {
+      for (const step of steps) await runStep({ ...context, op, guest }, step);
+      endOperation(op, 'done', runtime.clock.now());
+      reporter.report({
+        kind: 'reconciled',
+        container: guest.name,
+        text: reason,
+        ...(oldCopy === undefined ? {} : { oldCopy }),
+      });
+    } catch (error) {
+      rethrowUnlessStepFailed(error, context.signal);
+      endOperation(op, 'failed', runtime.clock.now());
+      reporter.report({
+        kind: 'note',
+        level: 'warn',
+        container: guest.name,
+        text: `${reason}: ${messageOf(error)}; the next run retries`,
+      });
+    }
+    operations.save(op);
+    return op.status === 'done';
+  };
 }

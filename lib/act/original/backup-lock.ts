@@ -12,7 +12,7 @@ import type { Copy } from '../../model/decision.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { ActContext } from '../operation/context.ts';
 import { runShellCommand, shellOf } from '../operation/shell.ts';
-import { runReconcileOperation } from '../operation/reconcile-operation.ts';
+import { reconcileAction } from '../operation/reconcile-operation.ts';
 import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';
 import type { ReconcileFinding } from './finding.ts';
@@ -53,8 +53,7 @@ export function staleLockFinding(
     text: isEmpty
       ? `${empty}; planned action: ${isLocked ? 'unlock the VM and ' : ''}stop the process`
       : `${what}, and no backup is running on ${node}; planned action: unlock the guest`,
-    act: (context) =>
-      runReconcileOperation(context, guest, `${isLocked ? 'unlock' : 'power off'} ${key}`, () => steps),
+    act: reconcileAction(guest, `${isLocked ? 'unlock' : 'power off'} ${key}`, steps),
   };
 }
 

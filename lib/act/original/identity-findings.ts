@@ -15,7 +15,7 @@ import { BlockedError } from '../../util/errors.ts';
 import { copyTags } from '../copy/notes.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { setConfig, setTags } from '../operation/read-back.ts';
-import { runReconcileOperation } from '../operation/reconcile-operation.ts';
+import { reconcileAction } from '../operation/reconcile-operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import type { ReconcileFinding } from './finding.ts';
 import { leftoverBlockFinding } from './leftovers.ts';
@@ -42,10 +42,9 @@ function rivalFinding(subject: Seen, { current, rival }: Copies): ReconcileFindi
     container: guest.name,
     text: `${key} is stopped, and ${copyName(rival.copy, guest.cluster)} was started manually; planned action: set onboot=0 on ${guestLabel(current)}`,
     neverTwo: true,
-    act: (context) =>
-      runReconcileOperation(context, guest, `set onboot=0 on ${key}`, () => [
-        { name: 'onboot off', run: (c) => withholdOnboot(c, current) },
-      ]),
+    act: reconcileAction(guest, `set onboot=0 on ${key}`, [
+      { name: 'onboot off', run: (c) => withholdOnboot(c, current) },
+    ]),
   };
 }
 
@@ -72,10 +71,9 @@ function lineageFinding(subject: Seen, copies: Copies): ReconcileFinding | null 
   return {
     container: guest.name,
     text: `${what}; planned action: write it again`,
-    act: (context) =>
-      runReconcileOperation(context, guest, `write the lineage line of ${key} again`, () => [
-        { name: 'write lineage', run: repairLine },
-      ]),
+    act: reconcileAction(guest, `write the lineage line of ${key} again`, [
+      { name: 'write lineage', run: repairLine },
+    ]),
   };
 }
 

@@ -15,8 +15,7 @@ import type { ActContext } from '../operation/context.ts';
 import { removeUnstarted } from '../copy/remove.ts';
 import { removedNodeFinding, partialRestoreFinding } from './partial-restores.ts';
 import { quorateApi, type Step } from '../operation/steps.ts';
-import { setConfig } from '../operation/read-back.ts';
-import { runReconcileOperation } from '../operation/reconcile-operation.ts';
+import { reconcileAction } from '../operation/reconcile-operation.ts';
 import { removeGuard } from './ha-guard.ts';
 import { restoreOnbootByApi } from './restore-onboot.ts';
 import { moveConfigBack } from './move-config.ts';
@@ -25,6 +24,7 @@ import { unretire } from './retire.ts';
 import type { ReconcileFinding } from './finding.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import { hasTakenOver } from '../../model/phase.ts';
+import { writeOnboot } from './missing-onboot.ts';
 
 /**
  * A restored copy that was never started. It is deleted if its operation is known to have ended, and otherwise
@@ -86,14 +86,12 @@ export function unstartedCopyFinding(
   return {
     container: guest.name,
     text: `${key} is left over from ${op.id} (${op.status}); planned action: delete it`,
-    act: (c) =>
-      runReconcileOperation(
-        c,
-        guest,
-        `delete the unfinished copy ${key}`,
-        () => [remove, ...(moved === null ? [] : [moveConfigBackStep(op)])],
-        { moved },
-      ),
+    act: reconcileAction(
+      guest,
+      `delete the unfinished copy ${key}`,
+      [remove, ...(moved === null ? [] : [moveConfigBackStep(op)])],
+      { moved },
+    ),
   };
 }
 
@@ -105,9 +103,7 @@ export function movedConfigFinding(
   observation: Observation,
 ): ReconcileFinding | null {
   if (current !== null || pending.length > 0) return null;
-  const op = context.operations
-    .list()
-    .operations.findLast((o) => o.container === guest.name && o.kind === 'failover');
+  const op = lastFailoverOf(context, guest);
   const from = op?.action?.from;
   if (op === undefined || from === undefined || op.data.moved === null) return null;
   const view = observation.clusters[from.cluster];
@@ -117,17 +113,14 @@ export function movedConfigFinding(
   return {
     container: guest.name,
     text: `the config of ${copyName(from)} was left in /etc/pve/${moved.to} by ${op.id} (${op.status}); planned action: move it back`,
-    act: (c) =>
-      runReconcileOperation(
-        c,
-        guest,
-        `move the config of ${copyName(from)} back`,
-        () => [moveConfigBackStep(op)],
-        {
-          moved,
-        },
-      ),
+    act: reconcileAction(guest, `move the config of ${copyName(from)} back`, [moveConfigBackStep(op)], {
+      moved,
+    }),
   };
+}
+
+function lastFailoverOf({ operations }: ActContext, { name }: ProtectedGuest): Operation | undefined {
+  return operations.list().operations.findLast((op) => op.container === name && op.kind === 'failover');
 }
 
 function moveConfigBackStep(op: Operation): Step {
@@ -161,9 +154,7 @@ export function wronglyRetiredFinding(
   if (!apiResponds(view, node)) return null;
   const key = copyName(current, guest.cluster);
   const text = `${key} is the current copy but is marked as retired (${RETIRED_TAG}), so its onboot may be off`;
-  const op = context.operations
-    .list()
-    .operations.findLast((o) => o.container === guest.name && o.kind === 'failover');
+  const op = lastFailoverOf(context, guest);
   const from = op?.action?.from;
   const wasUnsuccessful =
     op !== undefined &&
@@ -185,18 +176,17 @@ export function wronglyRetiredFinding(
   return {
     container: guest.name,
     text: `${text}; planned action: revert the changes of the unsuccessful failover ${op.id}`,
-    act: (c) =>
-      runReconcileOperation(c, guest, `revert the changes of ${op.id} to ${key}`, () => [
-        {
-          name: 'put back',
-          run: async (o) => {
-            const api = await quorateApi(o, cluster);
-            const sentence = `the failover ${op.id} of ${guest.name} came to nothing; this is the current copy.`;
-            await unretire(o, api, current, { onboot, sentence });
-            return `${guestLabel(current)} on ${node} is no longer marked as retired`;
-          },
+    act: reconcileAction(guest, `revert the changes of ${op.id} to ${key}`, [
+      {
+        name: 'put back',
+        run: async (o) => {
+          const api = await quorateApi(o, cluster);
+          const sentence = `the failover ${op.id} of ${guest.name} came to nothing; this is the current copy.`;
+          await unretire(o, api, current, { onboot, sentence });
+          return `${guestLabel(current)} on ${node} is no longer marked as retired`;
         },
-      ]),
+      },
+    ]),
   };
 }
 
@@ -210,24 +200,15 @@ export function unwantedOnbootFinding(
   observation: Observation,
 ): ReconcileFinding | null {
   if (guest.failover.autostart !== 'proxwarden' || current === null || problems.length > 0) return null;
-  const { cluster, node } = current;
   const detail = detailOfCopy(observation, current);
   if (detail === undefined || !detail.onboot || detail.lock !== null) return null;
   const key = copyName(current, guest.cluster);
   return {
     container: guest.name,
     text: `${key} has onboot=1, but ProxWarden starts it after a boot (autostart: proxwarden); planned action: set onboot=0`,
-    act: (context) =>
-      runReconcileOperation(context, guest, `set onboot=0 on ${key}`, () => [
-        {
-          name: 'onboot off',
-          run: async (c) => {
-            const api = await quorateApi(c, cluster);
-            await setConfig(c, api, current, { onboot: false });
-            return `${guestLabel(current)} on ${node} has onboot=0`;
-          },
-        },
-      ]),
+    act: reconcileAction(guest, `set onboot=0 on ${key}`, [
+      { name: 'onboot off', run: (c) => writeOnboot(c, current, false) },
+    ]),
   };
 }
 
@@ -261,18 +242,17 @@ export function leftoverBlockFinding(
   return {
     container: guest.name,
     text: `${key} is ${role} but has an autostart block (${guardText(guard)}) from an earlier operation; planned action: remove the block`,
-    act: (context) =>
-      runReconcileOperation(context, guest, `remove the autostart block of ${key}`, () => [
-        {
-          name: 'remove guard',
-          run: async (c) => {
-            const api = await quorateApi(c, at.cluster);
-            return (await removeGuard(c, api, at))
-              ? 'removed'
-              : { note: 'no autostart block', result: 'skipped' };
-          },
+    act: reconcileAction(guest, `remove the autostart block of ${key}`, [
+      {
+        name: 'remove guard',
+        run: async (c) => {
+          const api = await quorateApi(c, at.cluster);
+          return (await removeGuard(c, api, at))
+            ? 'removed'
+            : { note: 'no autostart block', result: 'skipped' };
         },
-      ]),
+      },
+    ]),
   };
 }
 
@@ -290,21 +270,20 @@ function leftoverOnbootFinding(
   return {
     container: guest.name,
     text: `${key} is ${role} but still has onboot=0 from ${note.by.join(', ')}, which did not complete; planned action: restore the previous value`,
-    act: (context) =>
-      runReconcileOperation(context, guest, `restore the onboot setting of ${key}`, () => [
-        {
-          name: 'onboot',
-          run: async (c, r) => {
-            const api = await quorateApi(c, at.cluster);
-            return (
-              (await restoreOnbootByApi(c, r, api, at)) ?? {
-                note: 'onboot is already restored',
-                result: 'skipped',
-              }
-            );
-          },
+    act: reconcileAction(guest, `restore the onboot setting of ${key}`, [
+      {
+        name: 'onboot',
+        run: async (c, r) => {
+          const api = await quorateApi(c, at.cluster);
+          return (
+            (await restoreOnbootByApi(c, r, api, at)) ?? {
+              note: 'onboot is already restored',
+              result: 'skipped',
+            }
+          );
         },
-      ]),
+      },
+    ]),
   };
 }
 

@@ -11,7 +11,7 @@ import { guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { setConfig } from '../operation/read-back.ts';
-import { runReconcileOperation } from '../operation/reconcile-operation.ts';
+import { reconcileAction } from '../operation/reconcile-operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import type { ReconcileFinding } from './finding.ts';
 import type { StepNote } from '../../model/step-note.ts';
@@ -29,13 +29,9 @@ export function migrationFindings(guest: ProtectedGuest, observation: Observatio
       return {
         container: guest.name,
         text: `${migrationText(moved)}; planned action: update its lineage`,
-        act: (context) =>
-          runReconcileOperation(
-            context,
-            guest,
-            `update the lineage of ${key}, which was migrated from ${moved.from}`,
-            () => [{ name: 'bring its line up to date', run: (c) => recordMigration(c, moved) }],
-          ),
+        act: reconcileAction(guest, `update the lineage of ${key}, which was migrated from ${moved.from}`, [
+          { name: 'bring its line up to date', run: (c) => recordMigration(c, moved) },
+        ]),
       };
     });
 }

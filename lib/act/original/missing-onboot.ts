@@ -9,8 +9,8 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { setConfig } from '../operation/read-back.ts';
-import { runReconcileOperation } from '../operation/reconcile-operation.ts';
-import { quorateApi } from '../operation/steps.ts';
+import { reconcileAction } from '../operation/reconcile-operation.ts';
+import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import type { ReconcileFinding } from './finding.ts';
 import { RETIRED_TAG } from '../../model/copies/lineage.ts';
 
@@ -36,22 +36,13 @@ export function missingOnbootFinding(
 }
 
 function restoreOnbootFinding(guest: ProtectedGuest, current: Copy, text: string): ReconcileFinding {
-  const { cluster, node } = current;
   const key = copyName(current, guest.cluster);
   return {
     container: guest.name,
     text,
-    act: (context) =>
-      runReconcileOperation(context, guest, `restore onboot=1 on ${key}`, () => [
-        {
-          name: 'onboot',
-          run: async (c) => {
-            const api = await quorateApi(c, cluster);
-            await setConfig(c, api, current, { onboot: true });
-            return `${guestLabel(current)} on ${node} has onboot=1`;
-          },
-        },
-      ]),
+    act: reconcileAction(guest, `restore onboot=1 on ${key}`, [
+      { name: 'onboot', run: (c) => writeOnboot(c, current, true) },
+    ]),
   };
 }
 
@@ -87,4 +78,9 @@ export function withheldOnbootFinding(
     text: `${what}. The previous value is unknown. To enable autostart, run \`${guestCommand(current, 'set', '--onboot 1')}\` on ${current.node}; to keep onboot=0, run \`proxwarden ack ${guest.name}\``,
     act: null,
   };
+}
+
+export async function writeOnboot(context: OperationContext, copy: Copy, onboot: boolean): Promise<string> {
+  await setConfig(context, await quorateApi(context, copy.cluster), copy, { onboot });
+  return `${guestLabel(copy)} on ${copy.node} has onboot=${Number(onboot)}`;
 }

@@ -20,7 +20,7 @@ import type { PveApi } from '../../pve/api.ts';
 import { formatAgo } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
 import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
-import { runReconcileOperation } from '../operation/reconcile-operation.ts';
+import { reconcileAction } from '../operation/reconcile-operation.ts';
 import { pollForEffect, writeAndVerify } from '../operation/read-back.ts';
 import type { ReconcileFinding } from './finding.ts';
 import { runShellCommand, shellOf } from '../operation/shell.ts';
@@ -66,13 +66,11 @@ export function orphanFinding(
   return {
     container: guest.name,
     text: `${text}; planned action: ${what}`,
-    act: (c) =>
-      runReconcileOperation(
-        c,
-        guest,
-        `${policy === 'stop' ? 'stop' : `reboot ${node} to stop`} the orphan ${guestLabel(orphan)} on ${node}`,
-        () => [stopOrphanStep(guest, orphan, view.cluster, policy)],
-      ),
+    act: reconcileAction(
+      guest,
+      `${policy === 'stop' ? 'stop' : `reboot ${node} to stop`} the orphan ${guestLabel(orphan)} on ${node}`,
+      [stopOrphanStep(guest, orphan, view.cluster, policy)],
+    ),
     // A reboot stops more than the orphan, so it waits until a pause ends.
     neverTwo: policy === 'stop',
   };

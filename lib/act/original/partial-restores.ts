@@ -14,7 +14,7 @@ import { recordAttempt } from '../copy/abandoned.ts';
 import { keepPartialAsPlaceholder } from '../copy/placeholder.ts';
 import { hasOwnVmid, removePartialVm } from '../copy/remove.ts';
 import type { ActContext } from '../operation/context.ts';
-import { runReconcileOperation } from '../operation/reconcile-operation.ts';
+import { reconcileAction } from '../operation/reconcile-operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import type { ReconcileFinding } from './finding.ts';
 import type { StepNote } from '../../model/step-note.ts';
@@ -39,10 +39,9 @@ export function partialRestoreFinding(
   return {
     container: guest.name,
     text: `${what}; planned action: delete it`,
-    act: (context) =>
-      runReconcileOperation(context, guest, `delete the partial restore ${key}`, () => [
-        { name: 'delete', run: (c, r) => deletePartialRestore(c, r, remains, op) },
-      ]),
+    act: reconcileAction(guest, `delete the partial restore ${key}`, [
+      { name: 'delete', run: (c, r) => deletePartialRestore(c, r, remains, op) },
+    ]),
   };
 }
 
@@ -63,13 +62,9 @@ function placeholderFinding(
   if (!isHalfRestored(detail)) return toFinding(deletionAdvice(detail, true));
   return {
     ...toFinding('planned action: mark it as retired'),
-    act: (context) =>
-      runReconcileOperation(
-        context,
-        guest,
-        `retire the partial restore ${copyName(remains, guest.cluster)}`,
-        () => [{ name: 'keep its vmid', run: (c) => keepPartialAsPlaceholder(c, remains) }],
-      ),
+    act: reconcileAction(guest, `retire the partial restore ${copyName(remains, guest.cluster)}`, [
+      { name: 'keep its vmid', run: (c) => keepPartialAsPlaceholder(c, remains) },
+    ]),
   };
 }
 

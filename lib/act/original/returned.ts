@@ -16,7 +16,7 @@ import { removeBackupLock, staleLockFinding } from './backup-lock.ts';
 import { assertSameGuest } from '../operation/current-copy.ts';
 import { removeGuard } from './ha-guard.ts';
 import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
-import { runReconcileOperation } from '../operation/reconcile-operation.ts';
+import { reconcileAction } from '../operation/reconcile-operation.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { retireOnline } from './retire.ts';
 import { stopSource } from './source.ts';
@@ -159,19 +159,13 @@ async function keepStopped(
       urgent: true,
       text: `${copyName(old, guest.cluster)} is running alongside ${copyName(current, guest.cluster)} (split-brain) and is being stopped. Data that clients wrote to it is not in the current copy.`,
     });
-  return runReconcileOperation(
-    context,
-    guest,
-    `keep ${copyName(old, guest.cluster)} stopped`,
-    () => [
-      ...(unlock ? [{ name: 'unlock', run: (c: OperationContext) => removeBackupLock(c, old) }] : []),
-      ...keepStoppedSteps(old, current, { runsTwice }),
-      ...(isPaired ? [{ name: 'read back', run: (c: OperationContext) => assertOnbootOff(c, old) }] : []),
-      ...(closes ? [{ name: 'watchdog', run: (c: OperationContext) => disarmNodeWatchdog(c, old) }] : []),
-    ],
-    {},
-    oldCopy,
-  );
+  const steps = [
+    ...(unlock ? [{ name: 'unlock', run: (c: OperationContext) => removeBackupLock(c, old) }] : []),
+    ...keepStoppedSteps(old, current, { runsTwice }),
+    ...(isPaired ? [{ name: 'read back', run: (c: OperationContext) => assertOnbootOff(c, old) }] : []),
+    ...(closes ? [{ name: 'watchdog', run: (c: OperationContext) => disarmNodeWatchdog(c, old) }] : []),
+  ];
+  return reconcileAction(guest, `keep ${copyName(old, guest.cluster)} stopped`, steps, {}, oldCopy)(context);
 }
 
 /** The steps that stop an older copy and keep it stopped. `runsTwice`: the reason is that the current copy runs too. */

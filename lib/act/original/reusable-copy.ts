@@ -10,7 +10,7 @@ import type { Copy } from '../../model/decision.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { removeReusableCopy } from '../copy/reusable.ts';
 import type { ActContext } from '../operation/context.ts';
-import { runReconcileOperation } from '../operation/reconcile-operation.ts';
+import { reconcileAction } from '../operation/reconcile-operation.ts';
 import type { ReconcileFinding } from './finding.ts';
 
 /** For this long, deletion is left to the host that restored the copy. It will do so unless it has lost its state. */
@@ -34,9 +34,8 @@ export function reusableCopyFinding(
   return {
     container: guest.name,
     text: `${key} was restored by ${operation} but never started, and cannot be reused (${why}); planned action: delete it`,
-    act: (context) =>
-      runReconcileOperation(context, guest, `delete ${key}, which was never started`, () => [
-        { name: 'remove copy', run: (c, r) => removeReusableCopy(c, r, kept) },
-      ]),
+    act: reconcileAction(guest, `delete ${key}, which was never started`, [
+      { name: 'remove copy', run: (c, r) => removeReusableCopy(c, r, kept) },
+    ]),
   };
 }
