@@ -50,9 +50,11 @@ export function managedGuests(inventory: Inventory): ProtectedGuest[] {
 
 /** The health and the copies of every guest that is not `mode: off`, by priority and name. */
 export function assess(inventory: Inventory, observation: Observation, state: State): Assessment[] {
-  const guests = managedGuests(inventory);
-  const found = new Map(guests.map((c) => [c.name, copiesOf(c, observation, state.containers[c.name])]));
-  const current = new Map([...found].map(([name, i]) => [name, i.current]));
+  const found = managedGuests(inventory).map((guest) => ({
+    guest,
+    copies: copiesOf(guest, observation, state.containers[guest.name]),
+  }));
+  const current = new Map(found.map(({ guest, copies }) => [guest.name, copies.current]));
   // Failures of guests in maintenance are expected, and are no evidence about the host's network.
   const expected = once(() => ({
     ...inventory,
@@ -69,15 +71,7 @@ export function assess(inventory: Inventory, observation: Observation, state: St
     runs.set(cluster, run);
     return run;
   };
-  return guests.map((guest) => {
-    const copies = found.get(guest.name) ?? {
-      current: null,
-      superseded: [],
-      pending: [],
-      kept: [],
-      problems: [],
-      unread: [],
-    };
+  return found.map(({ guest, copies }) => {
     const cluster = copies.current?.cluster ?? guest.cluster;
     const known = { record: state.containers[guest.name], kept: state };
     const verdict = verdictOf(guest, observation, copies.current, () => runOf(cluster), known);

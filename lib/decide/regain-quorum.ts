@@ -44,7 +44,7 @@ export function powerReadingsOf({ fences }: Pick<ClusterView, 'fences'>, node: s
 }
 
 /** Combines the readings of a node's plugs: any "on" wins. */
-export function combinedPower(
+function combinedPower(
   inventory: Pick<Inventory, 'clusters'>,
   view: Pick<ClusterView, 'cluster' | 'fences'>,
   node: string,

@@ -59,12 +59,11 @@ export interface ReadEvents {
   readonly skipped: number;
 }
 
-/** The last `limit` of the stored events (default: all). Throws StateError when a file can't be read. */
-export function readEvents(dir: string, limit = Number.POSITIVE_INFINITY): ReadEvents {
+/** All stored events. Throws StateError when a file can't be read. */
+export function readEvents(dir: string): ReadEvents {
   const events: EventRecord[] = [];
   let skipped = 0;
   for (const path of eventFiles(dir)) {
-    if (events.length >= limit) break;
     const older: EventRecord[] = [];
     for (const line of (readText(path) ?? '').split('\n')) {
       if (line.trim() === '') continue;
@@ -74,10 +73,7 @@ export function readEvents(dir: string, limit = Number.POSITIVE_INFINITY): ReadE
     }
     events.unshift(...older);
   }
-  return {
-    events: limit === Number.POSITIVE_INFINITY ? events : events.slice(Math.max(0, events.length - limit)),
-    skipped,
-  };
+  return { events, skipped };
 }
 
 function parseLine(line: string): EventRecord | null {

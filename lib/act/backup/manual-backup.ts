@@ -77,14 +77,7 @@ export async function backUpNow(context: ActContext, guest: ProtectedGuest): Pro
     name: 'backup',
     run: async (c, record) => {
       const begun = runtime.clock.now();
-      const made = await createBackup(c, record, {
-        cluster: at.cluster,
-        node: at.node,
-        vmid: at.vmid,
-        type: at.type,
-        epoch: at.epoch,
-        purpose: 'by hand',
-      });
+      const made = await createBackup(c, record, { ...at, purpose: 'by hand' });
       volid = made.volid;
       if (made.risk !== null)
         c.reporter.report({ kind: 'note', level: 'warn', container: guest.name, text: made.risk });

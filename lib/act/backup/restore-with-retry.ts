@@ -53,6 +53,6 @@ export async function restoreWithRetry(
 }
 
 /** Describes a restore that failed on a single node. */
-export function singleNodeFailureText({ node, why }: RestoreReadFailure, volid: string): string {
+function singleNodeFailureText({ node, why }: RestoreReadFailure, volid: string): string {
   return `the restore on ${node} failed while reading ${volid} (${why}). The backup is not marked as damaged because no other node has tried it; the cause may be the memory of ${node} or its connection to ${storageOf(volid)}`;
 }

@@ -7,7 +7,6 @@ import {
   BlockedError,
   FailedError,
   messageOf,
-  rethrowUnlessRequestFailed,
   rethrowUnlessStepFailed,
   rethrowIfResumable,
 } from '../../util/errors.ts';
@@ -17,7 +16,7 @@ import { formatDuration } from '../../util/units.ts';
 import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import { restoreCopy } from '../copy/restore/restore.ts';
 import { startCopy, takeOverStopped } from '../copy/start/start.ts';
-import { verifyCopy } from '../copy/start/verify.ts';
+import { verifyCopy, readStatus } from '../copy/start/verify.ts';
 import {
   UnexpectedResponseError,
   errorToCause,
@@ -179,7 +178,7 @@ export async function runAttempts(
         text: `${messageOf(error)}; ${guestLabel(copy)} on ${copy.node} was started ${formatDuration(served)} ago and may contain new data, so it is left unchanged and the backup is not restored again`,
       };
     failAttempt(op, errorToCause(error));
-    if (last && started && !canRollBack && (await isCopyRunning(context, copy)))
+    if (last && started && !canRollBack && (await readStatus(context, copy))?.status === 'running')
       return {
         status: 'error',
         whileAlive: true,
@@ -209,19 +208,6 @@ function allFailedText({ op }: OperationContext, { from }: FailoverAction, last?
       ? ''
       : `; the original's config is in ${movedConfigText({ op })} and its disks are on ${from.node}`;
   return `failed on all target nodes: ${tried}${aside}`;
-}
-
-/** Whether the copy's node reports it as running. Also false if the node cannot be read. */
-async function isCopyRunning(
-  { apis, signal }: OperationContext,
-  { cluster, node, vmid }: AttemptCopy,
-): Promise<boolean> {
-  try {
-    return (await apis.get(cluster)?.guestDetail(node, vmid, { signal }))?.status === 'running';
-  } catch (error) {
-    rethrowUnlessRequestFailed(error, signal);
-    return false;
-  }
 }
 
 /** Runs the current attempt. Returns its error, which may predate an interruption, or null if the copy is healthy. */

@@ -18,7 +18,7 @@ import { busyGuests, reservationsOfOthers } from '../operation/running.ts';
 import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { CancelledError } from '../operation/outcome.ts';
-import { observeGuestFresh } from '../operation/observe-fresh.ts';
+import { observeGuestFresh, withGuests } from '../operation/observe-fresh.ts';
 import { originOf } from '../../decide/target/bridges.ts';
 import { newestOnboot } from '../../decide/backups/onboot.ts';
 import { blockingGate } from '../../decide/gate.ts';
@@ -57,10 +57,7 @@ async function decideAgain(context: OperationContext, action: FailoverAction): P
   const { op, guest, runtime, state } = context;
   startChecksEarly(context, action);
   const observation = await observeGuestFresh(context, guest, { requestedBackup: action.volid ?? undefined });
-  const inventory = {
-    ...context.inventory,
-    guests: { ...context.inventory.guests, [guest.name]: guest },
-  };
+  const inventory = withGuests(context.inventory, [guest]);
   const now = runtime.clock.now();
   const { pendingCopies } = busyGuests(context);
   const [decision] = decide({

@@ -3,12 +3,12 @@
  * node, and would later prove a disconnected node off.
  */
 import { distrustFences, waitsForRehearsal } from '../../decide/nodes/wrong-plug.ts';
-import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import { fencesOf } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { ActContext } from '../operation/context.ts';
+import { nodeResponds } from '../operation/steps.ts';
 
 /** A node outlives its power for a moment, and a plug's status can lag behind its relay. */
 const CONFIRM_DELAY_MS = 15_000;
@@ -44,15 +44,7 @@ async function misreports(
   const drivers = fenceDrivers(fencesOf(inventory, target), runtime);
   const readsOff = async (): Promise<boolean> =>
     (await readAllPower(drivers, runtime, signal)).some(({ power }) => power === 'off');
-  const responds = async (): Promise<boolean> => {
-    try {
-      return (await apis.get(target.cluster)?.nodeAnswers(target.node, { signal })) === true;
-    } catch (error) {
-      // A failed request does not count as a response. The next poll retries.
-      rethrowUnlessRequestFailed(error, signal);
-      return false;
-    }
-  };
+  const responds = (): Promise<boolean> => nodeResponds({ apis, signal }, target);
   // Checking for a response first avoids the delay if the node has just lost power.
   if (!(await readsOff()) || !(await responds())) return false;
   await runtime.clock.sleep(CONFIRM_DELAY_MS, signal);

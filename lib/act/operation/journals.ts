@@ -30,14 +30,14 @@ export function estimatorFromJournals(context: JournalContext): DurationEstimato
 
 function openJournals(
   { state, runtime }: JournalContext,
-  folder: 'operations' | 'drills' | 'standbys',
+  folder: 'operations' | 'drills' | 'standbys' | 'rehearsals',
 ): OperationStore {
   return openOperations(state.dir, { clock: runtime.clock, ...runtime.runner, folder });
 }
 
 /** The journals of rehearsals. Unlike failovers, rehearsals are never resumed by a run. */
-export function rehearsalJournals({ state, runtime }: Pick<ActContext, 'state' | 'runtime'>): OperationStore {
-  return openOperations(state.dir, { clock: runtime.clock, ...runtime.runner, folder: 'rehearsals' });
+export function rehearsalJournals(context: JournalContext): OperationStore {
+  return openJournals(context, 'rehearsals');
 }
 
 /** All running operations: failovers, drills, standbys and rehearsals. */

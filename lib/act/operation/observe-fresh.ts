@@ -2,7 +2,7 @@
 import { clustersOf } from '../../decide/copies/clusters-and-vmids.ts';
 import { recordReachability } from '../../decide/nodes/unreachable-since.ts';
 import { wrongPlugAlarm, recordWrongPlugs } from '../../decide/nodes/wrong-plug.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { Inventory, ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { GuestState, State } from '../../model/state/state.ts';
 import type { ObserveInput } from '../../observe/input.ts';
@@ -41,13 +41,7 @@ export async function observeGuestsFresh(
   }: Options = {},
 ): Promise<Observation> {
   const { runtime, apis, state, signal, timeouts } = context;
-  const inventory = {
-    ...context.inventory,
-    guests: {
-      ...context.inventory.guests,
-      ...Object.fromEntries(guests.map((guest) => [guest.name, guest])),
-    },
-  };
+  const inventory = withGuests(context.inventory, guests);
   const focus = new Set(guests.map(({ name }) => name));
   const known = state.read().containers;
   const clusters = guests.flatMap((guest) => clustersOf(guest, known[guest.name]));
@@ -85,6 +79,12 @@ export async function observeGuestsFresh(
     });
   context.onObserved?.(seen, guests);
   return seen;
+}
+
+/** Returns the inventory with these entries. That of an operation may be older than the inventory's. */
+export function withGuests(inventory: Inventory, guests: readonly ProtectedGuest[]): Inventory {
+  const entries = Object.fromEntries(guests.map((guest) => [guest.name, guest]));
+  return { ...inventory, guests: { ...inventory.guests, ...entries } };
 }
 
 /** Returns the state with these fields in the records of the named guests. */

@@ -8,7 +8,7 @@ import type { FailoverAction } from '../../model/decision.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import { hasRequestedStart, phaseOf } from '../../model/phase.ts';
-import { BlockedError, rethrowUnlessRequestFailed, rethrowUnlessStepFailed } from '../../util/errors.ts';
+import { BlockedError, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import type { OperationOutcome } from './outcome.ts';
 import {
   deleteConfirmation,
@@ -18,7 +18,7 @@ import {
   slowClusterError,
   waitToRepeat,
 } from './read-watch.ts';
-import { NoQuorumError, type OperationContext, type Step } from './steps.ts';
+import { NoQuorumError, type OperationContext, type Step, nodeResponds } from './steps.ts';
 import { failoverNodeCommand } from '../../decide/nodes/failover-advice.ts';
 import type { StandingRequest } from '../../decide/proof/failed-reads.ts';
 
@@ -68,7 +68,8 @@ export async function repeatFailedReads<T>(
       }
       if (mayVoid()) await watch.assertStands(request);
       const now = runtime.clock.now();
-      if (targetSeenAt === null || (await responds(context, target))) targetSeenAt = now;
+      if (targetSeenAt === null || target === undefined || (await nodeResponds(context, target)))
+        targetSeenAt = now;
       if (now - targetSeenAt >= SILENT_TARGET_MS) throw error;
       // If the clock is set back, the wait still ends.
       if (Math.abs(now - (failedAt ?? now)) >= REPEAT_LIMIT_MS)
@@ -97,17 +98,6 @@ async function causeOfRefusal(
 
 export function repeating({ name, run }: Step, target?: Target): Step {
   return { name, run: (context, record) => repeatFailedReads(context, (c) => run(c, record), { target }) };
-}
-
-async function responds({ apis, signal }: OperationContext, target: Target | undefined): Promise<boolean> {
-  try {
-    return (
-      target === undefined || (await apis.get(target.cluster)?.nodeAnswers(target.node, { signal })) === true
-    );
-  } catch (error) {
-    rethrowUnlessRequestFailed(error, signal);
-    return false;
-  }
 }
 
 /** Null unless a confirmation has expired during this operation. A rollback keeps the restored copy for the next one. */

@@ -3,8 +3,8 @@
  * requests is sent, and the result is written last. An operation that is killed at any point resumes from that record.
  * For PVE tasks, see task.ts.
  */
-import { FailedError, messageOf, rethrowIfResumable } from '../../util/errors.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { FailedError, messageOf, rethrowIfResumable, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import type { Target, ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { firstQuorate } from '../../pve/quorate.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
@@ -126,5 +126,18 @@ export async function lostQuorum(context: ActContext, cluster: string): Promise<
   } catch (error) {
     if (!(error instanceof NoQuorumError)) throw error;
     return error;
+  }
+}
+
+/** Whether a node's API responds. A failed request does not count as a response. */
+export async function nodeResponds(
+  { apis, signal }: Pick<ActContext, 'apis' | 'signal'>,
+  { cluster, node }: Target,
+): Promise<boolean> {
+  try {
+    return (await apis.get(cluster)?.nodeAnswers(node, { signal })) === true;
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, signal);
+    return false;
   }
 }

@@ -21,7 +21,7 @@ import { removeCopy } from '../copy/remove.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { removeEach, type RemovalResult } from '../operation/batch-removal.ts';
 import { setConfig } from '../operation/read-back.ts';
-import { observeGuestFresh } from '../operation/observe-fresh.ts';
+import { observeGuestFresh, withGuests } from '../operation/observe-fresh.ts';
 import { notedAs, type StepNote } from '../../model/step-note.ts';
 import { releaseKeptArchive, type KeptArchive } from '../backup/kept-archives.ts';
 import { refuseOtherInstance } from '../operation/current-copy.ts';
@@ -40,10 +40,7 @@ export async function observeForCleanup(context: ActContext, guest: ProtectedGue
   refuseOtherInstance(context, guest, observation);
   const state = context.state.read();
   const now = context.runtime.clock.now();
-  const inventory = {
-    ...context.inventory,
-    guests: { ...context.inventory.guests, [guest.name]: guest },
-  };
+  const inventory = withGuests(context.inventory, [guest]);
   const found = assess(inventory, observation, state).find((a) => a.guest.name === guest.name);
   if (found === undefined) throw new InputError(`${guest.name} has mode: off in the inventory`);
   const { copies, verdict } = found;

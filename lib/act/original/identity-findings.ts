@@ -94,7 +94,7 @@ async function repairLine(context: OperationContext): Promise<StepNote> {
 }
 
 /** The notes with this line above the operator's text; null: both do not fit. */
-export function notesWith(line: Lineage, { description }: GuestDetail): string | null {
+function notesWith(line: Lineage, { description }: GuestDetail): string | null {
   const notes = composeDescription({
     sentence: `this is the current copy of ${line.container}.`,
     line,

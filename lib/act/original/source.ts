@@ -162,14 +162,10 @@ export async function backUpSource(
   action: FailoverAction,
 ): Promise<string> {
   const { op } = context;
-  const { cluster, node, vmid, type, epoch } = action.from;
+  const { node } = action.from;
   const what = {
-    cluster,
-    node,
-    vmid,
-    type,
+    ...action.from,
     mode: 'stop',
-    epoch,
     purpose: 'before a failover',
     lockWaitMinutes: SHORT_WAIT_MINUTES,
   } as const;

@@ -110,7 +110,7 @@ export function isDiskDevice(path: string): boolean {
  * The source of a raw `lxc.mount.entry` line, if it may contain data that is in no backup: a directory, a disk, or a
  * remote export. Null: it only exposes kernel data, or devices other than disks.
  */
-export function mountEntryDataSource(entry: string): string | null {
+function mountEntryDataSource(entry: string): string | null {
   const [written = '', , type = ''] = entry.trim().split(/\s+/);
   // As in fstab, a space is written as \040.
   const source = written.replaceAll('\\040', ' ');

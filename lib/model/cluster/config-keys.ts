@@ -165,7 +165,7 @@ function tableOf(rows: Rows): ReadonlyMap<string, KeyRule> {
   return new Map(rows.flatMap(([names, rule]) => names.split(/\s+/).map((name) => [name, rule] as const)));
 }
 
-export const CONFIG_KEYS: Readonly<Record<GuestKind, ReadonlyMap<string, KeyRule>>> = {
+const CONFIG_KEYS: Readonly<Record<GuestKind, ReadonlyMap<string, KeyRule>>> = {
   lxc: tableOf([...CONTAINER, ...BOTH_KINDS]),
   qemu: tableOf([...VM, ...BOTH_KINDS]),
 };

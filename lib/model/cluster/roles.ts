@@ -11,7 +11,7 @@ export function leavePoolCommand(vmid: number): string {
  * By role: each privilege and its purpose, short enough for one terminal line. To use a new privilege, add a line here.
  * Roles whose names begin with PVE are built into Proxmox VE.
  */
-export const ROLE_PRIVILEGES = {
+const ROLE_PRIVILEGES = {
   ProxWardenSee: {
     'Sys.Audit': 'read nodes, tasks and quorum votes',
   },

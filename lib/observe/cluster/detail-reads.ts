@@ -217,6 +217,7 @@ export async function readDetails(
         await addFences(view, unresponsiveNodesOf(view, troubled), input.state, d);
         return;
       }
+      const isDue = due.some((c) => clustersOf(c, input.state.containers[c.name]).includes(name));
       await Promise.all([
         addDetails(view, details.get(name) ?? [], d).then(() => addBackupLocks(view, d)),
         addFences(view, unresponsiveNodesOf(view, troubled), input.state, d),
@@ -228,15 +229,9 @@ export async function readDetails(
         ),
         ...(input.backups === false ? [] : [addRunningBackups(view, moving.get(name) ?? new Set(), d)]),
         // The version determines how an autostart block is set. If one may be needed now, read the version now.
-        addVersions(view, input.state.nodeVersions, d, {
-          staleMs: due.some((c) => clustersOf(c, input.state.containers[c.name]).includes(name))
-            ? 0
-            : IDENTITY_STALE_MS,
-        }),
+        addVersions(view, input.state.nodeVersions, d, { staleMs: isDue ? 0 : IDENTITY_STALE_MS }),
         ...(d.cluster.lowerVotes === undefined || !view.quorate ? [] : [addBootTimes(view, d)]),
-        ...(due.some((c) => clustersOf(c, input.state.containers[c.name]).includes(name))
-          ? [addPrivileges(view, d), addNodeFacts(view, nodesOf(targets, name), d)]
-          : []),
+        ...(isDue ? [addPrivileges(view, d), addNodeFacts(view, nodesOf(targets, name), d)] : []),
       ]);
     }),
   );

@@ -50,13 +50,20 @@ type PollDeps = ViewDeps & { readonly timeouts: TimeoutCache };
  * The cluster's view through the first quorate endpoint that responds; with `via: null` and the reasons if there is
  * none. Nodes and endpoints are queried concurrently.
  */
-export async function clusterView(deps: ViewDeps): Promise<ClusterView> {
+export function clusterView(deps: ViewDeps): Promise<ClusterView> {
+  return timedView(deps, readClusterView);
+}
+
+async function timedView(
+  deps: ViewDeps,
+  read: (deps: PollDeps) => Promise<Omit<ClusterView, 'at'>>,
+): Promise<ClusterView> {
   const { runtime, signal } = deps;
   const timeouts = deps.timeouts ?? createTimeoutCache(runtime.clock, signal);
   // The age of the whole view counts from the first request.
   const at = runtime.clock.now();
   try {
-    return { ...(await readClusterView({ ...deps, timeouts })), at };
+    return { ...(await read({ ...deps, timeouts })), at };
   } finally {
     if (deps.timeouts === undefined) timeouts.close();
   }
@@ -155,19 +162,11 @@ function endpointProblems(endpoints: readonly EndpointView[]): string[] {
 }
 
 /** Reads everything that an endpoint shows, whether it has quorum or not. Rejects as its calls do. */
-export async function viewThrough(deps: ViewDeps, endpoint: Endpoint): Promise<ClusterView> {
-  const { runtime, signal, cluster } = deps;
-  const timeouts = deps.timeouts ?? createTimeoutCache(runtime.clock, signal);
-  const at = runtime.clock.now();
-  try {
-    return {
-      ...emptyView(cluster.name, [endpoint]),
-      ...(await fullView({ ...deps, timeouts }, endpoint)),
-      at,
-    };
-  } finally {
-    if (deps.timeouts === undefined) timeouts.close();
-  }
+export function viewThrough(deps: ViewDeps, endpoint: Endpoint): Promise<ClusterView> {
+  return timedView(deps, async (own) => ({
+    ...emptyView(deps.cluster.name, [endpoint]),
+    ...(await fullView(own, endpoint)),
+  }));
 }
 
 async function fullView(deps: PollDeps, chosen: Endpoint) {

@@ -1,5 +1,4 @@
 /** Starts the copies of a failed node's guests in the order in which that node would have started them (`startup`). */
-import { dependsOn } from '../../../decide/dependencies.ts';
 import { BOOT_ORDER_WAIT_MAX_MS, startsBefore } from '../../../decide/target/boot-order.ts';
 import { isTask } from '../../../model/cluster/guest-kind.ts';
 import type { FailoverAction } from '../../../model/decision.ts';
@@ -8,9 +7,9 @@ import { phaseOf } from '../../../model/phase.ts';
 import { listed } from '../../../util/text.ts';
 import { formatDuration } from '../../../util/units.ts';
 import { waitingFor } from '../../../util/waits.ts';
-import { holdsQueuePosition, priorityOf } from '../../operation/restore-slot.ts';
+import { priorityOf } from '../../operation/restore-slot.ts';
 import { runStep, type OperationContext } from '../../operation/steps.ts';
-import { DEPENDENCY_WAIT_STEP } from './dependencies.ts';
+import { mayWaitFor } from './dependencies.ts';
 import { plannedSource } from '../../../model/copies/copy-source.ts';
 
 const STEP = 'wait for boot order';
@@ -38,13 +37,11 @@ export async function waitForBootOrder(context: OperationContext, action: Failov
   return waited()?.endedAt ?? 0;
 }
 
-function earlierGuests(
-  { op, operations, runtime, inventory }: OperationContext,
-  { from, startup }: FailoverAction,
-): Operation[] {
+function earlierGuests(context: OperationContext, { from, startup }: FailoverAction): Operation[] {
+  const { op, operations, runtime } = context;
   const now = runtime.clock.now();
   return operations.running().filter((other) => {
-    const { action, steps, container } = other;
+    const { action, steps } = other;
     if (action?.from.cluster !== from.cluster || action.from.node !== from.node) return false;
     const startedAt = steps.findLast(({ task }) => isTask(task, 'start'))?.task?.endedAt ?? Infinity;
     return (
@@ -54,10 +51,7 @@ function earlierGuests(
       ) &&
       now < startedAt + (action.startup?.up ?? 0) * 1000 &&
       phaseOf(other) !== 'verified' &&
-      holdsQueuePosition(other, now) &&
-      // An operation that is waiting for its dependencies blocks no other.
-      !steps.some(({ name, status }) => name === DEPENDENCY_WAIT_STEP && status === 'started') &&
-      !dependsOn(inventory.guests, container, op.container)
+      mayWaitFor(context, other, now)
     );
   });
 }

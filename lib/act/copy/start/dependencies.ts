@@ -3,9 +3,9 @@
  * dependencies are being recovered, the run ends after a minute and later runs check again.
  */
 import { DeferredError } from '../../../util/errors.ts';
-import { dependenciesOf } from '../../../decide/dependencies.ts';
+import { dependenciesOf, dependsOn } from '../../../decide/dependencies.ts';
 import { probesPass } from '../../../decide/health/verdict.ts';
-import type { StepRecord } from '../../../model/operation.ts';
+import type { Operation, StepRecord } from '../../../model/operation.ts';
 import { listed } from '../../../util/text.ts';
 import { formatDuration } from '../../../util/units.ts';
 import { waitingFor } from '../../../util/waits.ts';
@@ -15,7 +15,7 @@ import { holdsQueuePosition } from '../../operation/restore-slot.ts';
 import { runStep, type OperationContext } from '../../operation/steps.ts';
 
 /** The name of the step, which is in the journal only if the guest has to wait. */
-export const DEPENDENCY_WAIT_STEP = 'wait for needs';
+const DEPENDENCY_WAIT_STEP = 'wait for needs';
 const POLL_INTERVAL_MS = 2_000;
 const DEFER_AFTER_MS = 60_000;
 /** After this time the guest is started anyway, because a late start is better than none. */
@@ -57,6 +57,16 @@ async function wait(context: OperationContext, { startedAt }: StepRecord): Promi
       );
     await waitingFor(`${listed(names)} to respond`, clock.sleep(POLL_INTERVAL_MS, signal));
   }
+}
+
+/** Whether this operation may wait for the start of `other`, without a risk that the two wait for each other. */
+export function mayWaitFor({ op, inventory }: OperationContext, other: Operation, now: number): boolean {
+  return (
+    holdsQueuePosition(other, now) &&
+    // An operation that is waiting for its dependencies blocks no other.
+    !other.steps.some(({ name, status }) => name === DEPENDENCY_WAIT_STEP && status === 'started') &&
+    !dependsOn(inventory.guests, other.container, op.container)
+  );
 }
 
 /** Whether an operation in any process is recovering one of these guests. The wait for such an operation is bounded. */

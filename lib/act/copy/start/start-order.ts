@@ -3,20 +3,14 @@
  * restore slots, the journals enforce the order across processes.
  */
 import { lowestEpochOf } from '../../../decide/copies/next-copy.ts';
-import { dependsOn } from '../../../decide/dependencies.ts';
 import { BOOT_SPREAD_S } from '../../../decide/nodes/silent-peer.ts';
 import { BlockedError } from '../../../util/errors.ts';
 import type { Copy } from '../../../model/decision.ts';
 import type { Operation } from '../../../model/operation.ts';
 import { listed } from '../../../util/text.ts';
 import { formatDuration } from '../../../util/units.ts';
-import { DEPENDENCY_WAIT_STEP } from './dependencies.ts';
-import {
-  holdsQueuePosition,
-  waitForSlotChange,
-  priorityOf,
-  SLOT_WAIT_STEP,
-} from '../../operation/restore-slot.ts';
+import { mayWaitFor } from './dependencies.ts';
+import { waitForSlotChange, priorityOf, SLOT_WAIT_STEP } from '../../operation/restore-slot.ts';
 import { quorateApi, runStep, type OperationContext } from '../../operation/steps.ts';
 
 /** Leaves each earlier guest its verify time. After this, the guest starts anyway: a late start is better than none. */
@@ -93,15 +87,13 @@ async function bootingNode(context: OperationContext, at: Copy): Promise<string 
   return null;
 }
 
-function earlierStarts({ op, operations, runtime, inventory }: OperationContext): Operation[] {
+function earlierStarts(context: OperationContext): Operation[] {
+  const { op, operations, runtime } = context;
   const now = runtime.clock.now();
-  return operations.running().filter(
-    (other) =>
-      other.kind === 'start' &&
-      holdsQueuePosition(other, now) &&
-      // An operation that is waiting for its dependencies blocks no other.
-      !other.steps.some(({ name, status: how }) => name === DEPENDENCY_WAIT_STEP && how === 'started') &&
-      !dependsOn(inventory.guests, other.container, op.container) &&
-      priorityOf(other) < priorityOf(op),
-  );
+  return operations
+    .running()
+    .filter(
+      (other) =>
+        other.kind === 'start' && mayWaitFor(context, other, now) && priorityOf(other) < priorityOf(op),
+    );
 }
