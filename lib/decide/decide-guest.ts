@@ -1,0 +1,287 @@
+/** Decides what to do for one guest: nothing, wait, start, restart or fail over, or which gate prevents that. Pure. */
+import { failureCount } from '../util/text.ts';
+import { startAfterBootReason, startAfterLostConfigReason } from './health/after-boot.ts';
+import { fenceMaintenanceGate } from './suspensions.ts';
+import { safetyGates } from './gates.ts';
+import { blockingGate, fail, stopAt } from './gate.ts';
+import { failoversWithinDay } from './limits.ts';
+import type { Decision, FailoverAction, Gate } from '../model/decision.ts';
+import { existingReservations } from './target/reservations.ts';
+import { whyPreparationWaits, preparesAhead, whyRestoreWaits } from './target/restore-slots.ts';
+import { withStandby } from './health/grace.ts';
+import { outageFailoverReason } from './health/outages.ts';
+import {
+  respondingGuestGate,
+  suspensionGates,
+  graceGate,
+  hiddenClusterGates,
+  modeGate,
+  allAutomaticGates,
+  unprovenCheckGate,
+} from './automatic-gates.ts';
+import { decideWithReusableCopy } from './reuse-copy.ts';
+import { decideInPlace, fallbackStartReason } from './in-place.ts';
+import type { GuestCase } from './decision-input.ts';
+import { outdatedAt } from '../model/cluster/outdated-view.ts';
+import { outdatedGate } from './copies/outdated-view.ts';
+import { afterOlderCopyStop, recoveryGate, withOlderCopyStop } from './outdated-recovery.ts';
+import { ruleOf } from '../model/gate-rules.ts';
+import { storageInCluster } from '../model/inventory/backup-storages.ts';
+import { plannedSource } from '../model/copies/copy-source.ts';
+import { instanceGate, overdueGate } from './instances.ts';
+
+export function decideGuest(guestCase: GuestCase): Decision {
+  const busy = guestCase.busy.get(guestCase.guest.name);
+  if (busy !== undefined) return noActionDecision(guestCase, 'none', `operation ${busy} is in progress`);
+  return leaveToPeer(guestCase) ?? decideOutdated(guestCase) ?? decideCurrent(guestCase);
+}
+
+/** Null: no other instance of a mutual pair is responsible for the guest. */
+function leaveToPeer(guestCase: GuestCase): Decision | null {
+  const gate = instanceGate(guestCase);
+  if (gate === null) return null;
+  if (guestCase.request !== undefined) return blocked(guestCase, [gate], gate);
+  const overdue = guestCase.verdict.kind === 'unhealthy' ? overdueGate(guestCase) : null;
+  return overdue === null
+    ? { ...noActionDecision(guestCase, 'none', gate.evidence), gates: [gate] }
+    : blocked(guestCase, [overdue], overdue);
+}
+
+/** On an outdated view only a manual failover is allowed. Null: the usual rules apply. */
+function decideOutdated(guestCase: GuestCase): Decision | null {
+  const { guest, copies, observation, request } = guestCase;
+  const view = observation.clusters[copies.current?.cluster ?? ''];
+  const entry = outdatedAt(view, copies.current);
+  if (view === undefined || entry === undefined) {
+    // Report this gate first: the command that any other gate suggests would be refused.
+    const isDown = guestCase.verdict.kind === 'unhealthy' && suspensionGates(guestCase).maintenance === null;
+    const holdGate = isDown ? outdatedGate(observation, copies.current) : null;
+    return holdGate === null ? null : blocked(guestCase, [holdGate], holdGate);
+  }
+  if (request?.mode === 'by-hand')
+    return withOlderCopyStop(decideCurrent(afterOlderCopyStop(guestCase)), guestCase);
+  // This decision only previews the command, so it must not reserve capacity.
+  const recovery = decideCurrent({
+    ...afterOlderCopyStop(guestCase),
+    request: { container: guest.name, mode: 'by-hand', despitePause: true },
+    reserved: existingReservations(observation, guestCase.pendingCopies),
+    chosen: new Map(),
+  });
+  const gate = recoveryGate(guestCase, view, entry, recovery);
+  return blocked(guestCase, [gate], gate);
+}
+
+function decideCurrent(guestCase: GuestCase): Decision {
+  const { guest, verdict, record, request } = guestCase;
+  const suspensions = suspensionGates(guestCase);
+  if (request !== undefined) {
+    const flip = 'run `proxwarden unpause`, or add --despite-pause to override the pause';
+    const holdGate =
+      suspensions.pause === null || request.despitePause === true ? [] : [{ ...suspensions.pause, flip }];
+    return actionDecision(guestCase, [
+      modeGate(guest),
+      ...holdGate,
+      ...safetyGates(guestCase),
+      ...hiddenClusterGates(guestCase),
+    ]);
+  }
+  switch (verdict.kind) {
+    case 'healthy':
+      // If the current copy is stopped, the checks have reached an older one, which this run stops.
+      return (
+        (record.configLostAt === undefined ? null : startAtOnce(guestCase)) ??
+        moveAfterOutages(guestCase) ??
+        noActionDecision(guestCase, 'none', verdict.reason)
+      );
+    case 'stopped-by-hand':
+      return verdict.until === undefined
+        ? noActionDecision(guestCase, 'none', `${verdict.reason}; no action is taken`)
+        : (startAtOnce(guestCase) ?? noActionDecision(guestCase, 'wait', verdict.reason));
+    case 'inconclusive':
+      return noActionDecision(guestCase, 'wait', verdict.reason);
+    case 'unhealthy':
+      break;
+  }
+  if (suspensions.maintenance !== null)
+    return {
+      ...noActionDecision(
+        guestCase,
+        'wait',
+        `${suspensions.maintenance.evidence}; no action is taken (${verdict.reason})`,
+      ),
+      gates: [suspensions.maintenance],
+    };
+  const atOnce = startAtOnce(guestCase);
+  if (atOnce !== null) return atOnce;
+  if (record.failures < guest.failureThreshold)
+    return noActionDecision(
+      guestCase,
+      'wait',
+      `${failureCount(record.failures, guest.failureThreshold)}: ${verdict.reason}`,
+    );
+  return decideAfterGrace(guestCase);
+}
+
+/**
+ * The grace period depends on the outcome. Only a failover to a standby gets the standby's shorter one. And a failover
+ * may begin just before the end, but not pass its preflight, which names the `target`.
+ */
+function decideAfterGrace(guestCase: GuestCase): Decision {
+  const { record, target } = guestCase;
+  const mayOverlap = target === undefined;
+  const earliest = graceGate(guestCase, mayOverlap);
+  if (earliest !== null) return waiting(guestCase, [earliest], earliest);
+  const decision = decideDown(guestCase);
+  const { action } = decision;
+  const restores = action !== null && plannedSource(action).restores;
+  const streak = restores && record.streak !== undefined ? withStandby(record.streak, false) : record.streak;
+  const grace = graceGate({ ...guestCase, record: { ...record, streak } }, mayOverlap && action !== null);
+  return grace === null ? decision : waiting(guestCase, [grace], grace);
+}
+
+function decideDown(guestCase: GuestCase): Decision {
+  const { guest, verdict } = guestCase;
+  if (guest.mode === 'observe')
+    return noActionDecision(
+      guestCase,
+      'none',
+      `down (${verdict.reason}), but mode: observe allows no action`,
+    );
+  const unproven = unprovenCheckGate(guestCase);
+  if (unproven !== null) return blocked(guestCase, [unproven], unproven);
+  const gates = allAutomaticGates(guestCase);
+  const mayStart = gates.every((gate) => gate.ok || ruleOf(gate).allowsStartInPlace === true);
+  const why = mayStart ? fallbackStartReason(guestCase) : null;
+  const start =
+    why === null
+      ? null
+      : { ...noActionDecision(guestCase, 'start', why), gates: gates.filter(({ ok }) => ok) };
+  const failedGate = blockingGate(gates);
+  if (failedGate?.waits === true) return start ?? waiting(guestCase, gates, failedGate);
+  if (failedGate !== undefined) {
+    if (start !== null) return start;
+    const all = ruleOf(failedGate).expires === true ? [...gates, ...laterObstacles(guestCase)] : gates;
+    return blocked(guestCase, all, blockingGate(all) ?? failedGate);
+  }
+  const inPlace = decideInPlace(guestCase);
+  if (inPlace !== null) return { ...noActionDecision(guestCase, inPlace.kind, inPlace.why), gates };
+  const responding = respondingGuestGate(guestCase);
+  if (responding !== null) return blocked(guestCase, [...gates, responding], responding);
+  const moved = actionDecision(guestCase, gates);
+  return moved.kind === 'blocked' ? (start ?? moved) : moved;
+}
+
+/** The gates that would still fail once a rate limit has expired. Nothing is reserved for that move. */
+function laterObstacles(guestCase: GuestCase): Gate[] {
+  if (decideInPlace(guestCase) !== null) return [];
+  const responding = respondingGuestGate(guestCase);
+  if (responding !== null) return [responding];
+  const { gates } = decideWithReusableCopy({ ...guestCase, reserved: new Map(guestCase.reserved) });
+  return gates.filter(({ ok }) => !ok);
+}
+
+/**
+ * Starts a guest that nothing else will start: after a boot, if the inventory leaves that to ProxWarden, and once its
+ * lost config is back. Nothing is moved, so neither the failure threshold nor a grace period applies.
+ */
+function startAtOnce(guestCase: GuestCase): Decision | null {
+  const facts = [guestCase.guest, guestCase.copies.current, guestCase.record, guestCase.observation] as const;
+  const why = startAfterBootReason(...facts) ?? startAfterLostConfigReason(...facts);
+  if (why === null) return null;
+  const gates = allAutomaticGates(guestCase).filter((gate) => ruleOf(gate).allowsStartAfterBoot !== true);
+  const [failed, another] = gates.filter(({ ok }) => !ok);
+  if (failed === undefined) return { ...noActionDecision(guestCase, 'start', why), gates };
+  // Any other failed gate is reported later, when the failure threshold is reached.
+  if (another !== undefined || failed.gate !== 'clusters' || guestCase.inventory.mutual === undefined)
+    return null;
+  return (failed.waits === true ? waiting : blocked)(guestCase, gates, failed);
+}
+
+/**
+ * Moves a guest that is healthy now but has had repeated outages. While its node is online, a move needs no fence and
+ * loses no data, so the guest is moved at most once a day, provided that all gates pass.
+ */
+function moveAfterOutages(guestCase: GuestCase): Decision | null {
+  const { guest, record, now } = guestCase;
+  const why = outageFailoverReason(record);
+  if (why === null || guest.mode !== 'protect' || failoversWithinDay(record, now).length > 0) return null;
+  const gates = allAutomaticGates(guestCase);
+  if (!gates.every(({ ok }) => ok)) return null;
+  const decision = actionDecision(guestCase, gates);
+  return decision.action?.sourceAlive === true && decision.action.fence.length === 0
+    ? {
+        ...decision,
+        verdict: { ...decision.verdict, reason: `healthy now, but was ${why}` },
+      }
+    : null;
+}
+
+function actionDecision(guestCase: GuestCase, gates: readonly Gate[]): Decision {
+  const failedGate = gates.find((g) => !g.ok);
+  if (failedGate !== undefined) return blocked(guestCase, gates, failedGate);
+  const outcome = decideWithReusableCopy(guestCase);
+  const spared =
+    guestCase.brakesOff === true ? null : fenceMaintenanceGate(guestCase, outcome.action?.fence ?? []);
+  const all = [...gates, ...outcome.gates, ...(spared === null ? [] : [spared])];
+  const bad = blockingGate(all);
+  // The gate will pass with time, so no action is required. A manual request is refused with the reason instead.
+  if (bad?.waits === true && guestCase.request === undefined)
+    return { ...waiting(guestCase, all, bad), rejected: [...outcome.rejected] };
+  if (bad !== undefined || outcome.action === null)
+    return {
+      ...blocked(guestCase, all, bad ?? fail('action', 'no action is possible', null)),
+      rejected: [...outcome.rejected],
+    };
+  // Also for a queued failover: its capacity is reserved, and other members of its `keepApart` groups avoid its node.
+  guestCase.chosen.set(guestCase.guest.name, outcome.action.target);
+  const wait = restoreQueueGate(guestCase, outcome.action);
+  if (wait !== null) return { ...waiting(guestCase, [...all, wait], wait), rejected: [...outcome.rejected] };
+  return {
+    ...noActionDecision(guestCase, 'failover', outcome.why),
+    gates: all,
+    rejected: [...outcome.rejected],
+    action: outcome.action,
+  };
+}
+
+/**
+ * The gate for the restore queue, where failovers of other runs may come first. Manual requests and failovers in
+ * progress never wait here.
+ */
+function restoreQueueGate(
+  { guest, inventory, pendingCopies, request, target }: GuestCase,
+  action: FailoverAction,
+): Gate | null {
+  // A failover that restores nothing needs no place in the queue.
+  if (request !== undefined || target !== undefined || !plannedSource(action).restores) return null;
+  const { cluster, backup } = guest;
+  const storage = storageInCluster(guest, cluster, action.takes?.backups ?? backup.storage);
+  const mayBegin = preparesAhead(action) ? whyPreparationWaits : whyRestoreWaits;
+  const why = mayBegin(inventory.limits, pendingCopies, action.target, `${cluster}/${storage}`);
+  return why === null ? null : fail('turn', why, 'wait for the next run');
+}
+
+function blocked(guestCase: GuestCase, gates: readonly Gate[], failedGate: Gate): Decision {
+  return stopAt(noActionDecision(guestCase, 'blocked', ''), 'blocked', failedGate, gates);
+}
+
+function waiting(guestCase: GuestCase, gates: readonly Gate[], failedGate: Gate): Decision {
+  return stopAt(noActionDecision(guestCase, 'wait', ''), 'wait', failedGate, gates);
+}
+
+function noActionDecision(
+  { guest, verdict, copies }: GuestCase,
+  kind: Decision['kind'],
+  why: string,
+): Decision {
+  return {
+    container: guest.name,
+    kind,
+    why,
+    verdict,
+    current: copies.current,
+    gates: [],
+    rejected: [],
+    action: null,
+  };
+}

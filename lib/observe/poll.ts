@@ -1,0 +1,84 @@
+/** Polls a cluster, and runs the checks and canaries: the first round of an observation's reads. Read-only. */
+import type { ClusterView, ProbeResult } from '../model/cluster/observation.ts';
+import type { ProtectedGuest } from '../model/inventory/inventory.ts';
+import { withLastKnownMembers } from '../decide/nodes/unreachable-cluster.ts';
+import { pingNode } from './nodes/node-ping.ts';
+import { probeAll } from './checks/probe-pool.ts';
+import { probeUnlessNodeFailed, failedNodeOf, probeWithTimeoutCache } from './checks/check-timeouts.ts';
+import { markHostOnClusterNode, viewOfSurvivor } from './nodes/two-node-survivor.ts';
+import type { TimeoutCache } from './checks/timeout-cache.ts';
+import { addOfflineLineages } from './cluster/offline-configs.ts';
+import { clusterView, type ViewDeps } from './cluster/view.ts';
+import type { ObserveInput } from './input.ts';
+import { withCopy } from './checks/guest-probes.ts';
+import { withPairView } from './nodes/pair.ts';
+
+export type ResolvedInput = ObserveInput & { readonly timeouts: TimeoutCache };
+
+export function pollCluster(deps: ViewDeps, input: ResolvedInput): Promise<ClusterView> {
+  return withPairView(pollNodes(deps, input), deps.cluster, input);
+}
+
+/**
+ * The cluster's view. For an unresponsive cluster, it has the last known nodes and guests, and the nodes' ping results.
+ */
+async function pollNodes(
+  deps: ViewDeps,
+  input: Pick<ResolvedInput, 'inventory' | 'state'>,
+): Promise<ClusterView> {
+  const view = await viewOfSurvivor(withLastKnownMembers(await clusterView(deps), input.state), deps, input);
+  await markHostOnClusterNode(view, deps);
+  await addOfflineLineages(view, input, deps);
+  if (view.remembered !== undefined)
+    await Promise.all(
+      view.nodes.map(async (node) => {
+        node.pingAnswers = await pingNode(deps.runtime, node.ip ?? null, deps.signal);
+      }),
+    );
+  return view;
+}
+
+export async function runChecks(
+  input: ResolvedInput,
+  guests: readonly ProtectedGuest[],
+  clusters: readonly string[],
+  views: Promise<readonly ClusterView[]>,
+) {
+  const { inventory, runtime, signal, timeouts, state, focus, services = true } = input;
+  const jobs = [
+    ...clusters.flatMap((name) =>
+      (inventory.clusters[name]?.canaries ?? []).map((spec) => ({ key: '', spec })),
+    ),
+    ...(services ? guests : []).flatMap((guest) => guest.checks.map((spec) => ({ key: guest.name, spec }))),
+  ];
+  const failedNodes = new Map(
+    guests.map((guest) => [
+      guest.name,
+      views.then(
+        (seen) => failedNodeOf(guest, seen, state),
+        () => null,
+      ),
+    ]),
+  );
+  const results = await probeAll(
+    jobs,
+    async (spec, inner, key) => {
+      if (focus === undefined) {
+        const on = failedNodes.get(key);
+        return on === undefined
+          ? runtime.probe(spec, inner)
+          : probeUnlessNodeFailed(await withCopy(spec, input, views), { runtime, signal: inner, dead: on });
+      }
+      return probeWithTimeoutCache(spec, key, { runtime, signal: inner, timeouts });
+    },
+    {
+      clock: runtime.clock,
+      // Only pings need the slot count, so other checks skip the search for fping.
+      slots: jobs.some(({ spec }) => spec.kind === 'ping') ? await runtime.slots?.() : undefined,
+      signal,
+    },
+  );
+  const byGuest: Record<string, ProbeResult[]> = {};
+  for (const guest of guests) byGuest[guest.name] = results.get(guest.name) ?? [];
+  return { canaries: results.get('') ?? [], containers: byGuest };
+}
