@@ -144,7 +144,7 @@ describe('events', () => {
     container: 'dns',
     text,
   });
-  const times = (dir: string, limit?: number): number[] => readEvents(dir, limit).events.map((e) => e.at);
+  const times = (dir: string): number[] => readEvents(dir).events.map((e) => e.at);
 
   test('are read back in order', () => {
     const dir = newDir();
@@ -153,8 +153,6 @@ describe('events', () => {
     appendEvents(dir, []);
     appendEvents(dir, [event(3)]);
     assert.deepEqual(readEvents(dir), { events: [event(1), event(2, 'two\nlines'), event(3)], skipped: 0 });
-    assert.deepEqual(times(dir, 2), [2, 3]);
-    assert.deepEqual(times(dir, 0), []);
     assert.equal(statSync(join(dir, 'events.ndjson')).mode & 0o777, 0o600);
   });
 
@@ -186,6 +184,5 @@ describe('events', () => {
       'lock',
     ]);
     assert.deepEqual(times(dir), [3, 4, 5]);
-    assert.deepEqual(times(dir, 2), [4, 5]);
   });
 });
