@@ -127,9 +127,8 @@ export function twoNodes(t: TestContext, worlds: Readonly<Record<Node, object>>,
     return { code, output, asked };
   }
 
-  /** The storage of each backup job, and the users, as root sees them. */
-  async function contentOf(node: Node): Promise<{ jobs: (string | null)[]; users: string[] }> {
-    const root = createPveClient({
+  function rootOn(node: Node): ReturnType<typeof createPveClient> {
+    return createPveClient({
       cluster: node,
       endpoints: [`https://${ADDRESSES[node]}:8006`],
       credentials: { kind: 'password', user: 'root@pam', password: PASSWORDS[node] },
@@ -137,6 +136,11 @@ export function twoNodes(t: TestContext, worlds: Readonly<Record<Node, object>>,
       timeoutMs: 5_000,
       runtime,
     });
+  }
+
+  /** The storage of each backup job, and the users, as root sees them. */
+  async function contentOf(node: Node): Promise<{ jobs: (string | null)[]; users: string[] }> {
+    const root = rootOn(node);
     const [jobs, users] = await clock.run(Promise.all([root.inspect.backupJobs(), root.accounts.users()]));
     return { jobs: jobs.map(({ storage }) => storage), users: [...users.keys()] };
   }
@@ -150,5 +154,15 @@ export function twoNodes(t: TestContext, worlds: Readonly<Record<Node, object>>,
     return `--endpoint ${ADDRESSES.pve1} --fingerprint ${FINGERPRINT} --password-file ${first} --token-file ${folder}/pve1.token --peer ${ADDRESSES.pve2} --peer-fingerprint ${FINGERPRINT} --peer-password-file ${second}`;
   }
 
-  return { labs, folder, dir, run, contentOf, flags, inventory: () => loadInventory(dir, { env: {} }) };
+  return {
+    labs,
+    clock,
+    folder,
+    dir,
+    run,
+    rootOn,
+    contentOf,
+    flags,
+    inventory: () => loadInventory(dir, { env: {} }),
+  };
 }

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { BlockedError, InputError } from '../../../util/errors.ts';
 import { earlierDelay, restoreOnbootDelay } from '../install/onboot-delay.ts';
+import { removeInstanceLines } from '../install/instance-lines.ts';
 import { keptBackupsText } from '../install/kept-backups.ts';
 import {
   forgetCreatedResources,
@@ -40,17 +41,26 @@ export async function uninstallFromCluster(context: UninstallContext): Promise<r
   const name = context.cluster === '' && another === undefined ? only : context.cluster;
   const [createdHere, cluster] = [getOwn(created, name), getOwn(inventory.clusters, name)];
   const hasDelay = earlierDelay(stateDir, name) !== undefined;
+  const lines = inventory.mutual === undefined ? [] : ["the instance line in each guest's notes"];
+  const also = lines.map((text) => `; also ${text}`).join('');
   // If the operator created the token, `init` can only have set a stand-alone node's start delay, or the boot hold.
   if (createdHere === undefined && cluster !== undefined && hasDelay)
     return withRootClient(cluster, context, async (root) => {
-      await confirmRemoval(context, `This will be removed from ${name}: the start delay.`);
-      return restoreOnbootDelay(root, name, context);
+      await confirmRemoval(context, `This will be removed from ${name}: the start delay${also}.`);
+      const delay = await restoreOnbootDelay(root, name, context);
+      return [...delay, ...(await removeInstanceLines(root, log, signal))];
     });
-  if (createdHere === undefined && cluster?.shell != null) {
-    await confirmRemoval(context, `This will be removed from ${name}: the boot hold.`);
+  if (createdHere === undefined && cluster !== undefined && (cluster.shell !== null || lines.length > 0)) {
+    const what = listed([...(cluster.shell === null ? [] : ['the boot hold']), ...lines]);
+    if (lines.length > 0)
+      log(
+        `The token is kept, because init did not create it from this host. If init ran on the other node, run \`proxwarden uninstall --cluster ${name}\` there.`,
+      );
+    await confirmRemoval(context, `This will be removed from ${name}: ${what}.`);
     const { api } = await connectCluster(cluster, invocation);
     try {
-      return await removeBootHold(context, cluster, api);
+      const holds = await removeBootHold(context, cluster, api);
+      return [...holds, ...(await removeInstanceLines(api, log, signal))];
     } finally {
       await api.close();
     }
@@ -85,11 +95,13 @@ export async function uninstallFromCluster(context: UninstallContext): Promise<r
       });
     await confirmRemoval(
       context,
-      `This will be removed from ${name}: ${describeCreated(createdHere)}${cluster.shell === null ? '' : '; also the boot hold'}${hasDelay ? '; also the start delay' : ''}. Any other ProxWarden host that uses this token will lose access.`,
+      `This will be removed from ${name}: ${describeCreated(createdHere)}${cluster.shell === null ? '' : '; also the boot hold'}${hasDelay ? '; also the start delay' : ''}${also}. Any other ProxWarden host that uses this token will lose access.`,
     );
     const holds = await removeBootHold(context, cluster, root);
     const delay = await restoreOnbootDelay(root, name, context);
     const removed = [...(await removeCreatedResources(root, createdHere, signal)), ...holds, ...delay];
+    // Without the token, an instance that still runs cannot write its line again.
+    removed.push(...(await removeInstanceLines(root, log, signal)));
     forgetCreatedResources(stateDir, runtime.clock, name);
     for (const line of await keptBackupsText(root, signal)) log(line);
     return removed;
