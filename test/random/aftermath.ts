@@ -8,15 +8,20 @@ type Step = (text: string) => Promise<void>;
 
 /** One command may uncover the next change. */
 const ALERTS = 3;
-const SETTLES = /`proxwarden (adopt [^`]+|ack \S+ --forget-copy)`/;
+const SETTLES = /`proxwarden (adopt [^`]+|ack \S+ --forget-copy)`/g;
 
 /** Invariant 14: runs the command that each alert names, until ProxWarden has followed the owner's changes. */
 export async function settle({ containers }: RandomWorld, stage: Stage, step: Step): Promise<void> {
   for (const { name } of containers) {
     for (let alerts = 0; ; alerts += 1) {
       const need = stage.state().needs[`container ${name}`];
-      const [, command] = SETTLES.exec(`${need?.next ?? ''} ${need?.text ?? ''}`) ?? [];
-      if (command === undefined) break;
+      const advice = `${need?.next ?? ''} ${need?.text ?? ''}`;
+      const commands = [...advice.matchAll(SETTLES)].map(([, text = '']) => text);
+      // A dormant alert's condition has ended. It stays on record until the guest has recovered.
+      if (commands.length === 0 || need?.dormant === true) break;
+      // The alert asks whether a guest is the protected one, and the owner knows which ones are not.
+      const command = commands.find((text) => !stage.rules.owner.foreign.has(Number(text.split(' ')[2])));
+      assert.ok(command !== undefined, `14: the alert about ${name} only offers to adopt another guest`);
       assert.ok(alerts < ALERTS, `14: \`${command}\` does not settle ${name}`);
       await step(`run ${command}`);
       assert.equal(stage.exit, 0, `14: the advised \`${command}\` has failed`);

@@ -85,14 +85,26 @@ export function rivalProblem({ guest, observation }: Subject, current: Copy, { c
   };
 }
 
-/** The current copy's vmid has a guest that does not match it; null: it matches, or can't be read. */
-export function mismatchProblem(subject: Subject, current: Copy): Unsettled | null {
+/**
+ * The current copy's vmid has a guest that does not match it; null: it matches, or can't be read. `intact`: the old
+ * copies that could take its place.
+ */
+export function mismatchProblem(
+  subject: Subject,
+  current: Copy,
+  intact: readonly Copy[] = [],
+): Unsettled | null {
   const identity = identifyGuest(subject, current, true);
   if (identity !== 'altered' && identity !== 'unrelated') return null;
   const { guest } = subject;
+  const [old] = intact.toSorted((a, b) => b.epoch - a.epoch);
+  const otherwise =
+    old === undefined
+      ? ''
+      : `; otherwise restore a backup under another vmid and adopt that, or go back to the older data of ${copyName(old, guest.cluster)} with ${adoptCommand(guest, old)}`;
   return {
     text: `${whyLeftAlone(subject, current) ?? ''}, so that guest is left alone and ${guest.name} is not protected`,
-    next: `if that guest is ${guest.name}, run ${adoptCommand(guest, current)}`,
+    next: `if that guest is ${guest.name}, run ${adoptCommand(guest, current)}${otherwise}`,
   };
 }
 
