@@ -111,7 +111,8 @@ export function backupInStandby(
       macs: macsIn(nets),
       hostname: made.hostname,
       onboot: false,
-      // Each copy has a distinct vmid, which is part of the backup's name.
+      // The backup's name has the vmid of its copy. A vmid recurs after a failback, so the line must not name the
+      // copy's operation, which would exempt the backup from the comparison of times in `postdatesCopy`.
       lineage:
         current.epoch === 0
           ? null
@@ -122,7 +123,7 @@ export function backupInStandby(
               vmid,
               epoch: current.epoch,
               supersedes: '',
-              operation: current.operation ?? '',
+              operation: '',
               source: '',
               phase: 'live',
               at: current.since,

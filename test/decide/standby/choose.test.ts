@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Decision } from '../../../lib/model/decision.ts';
 import type { ObservedStandby } from '../../../lib/model/copies/standby.ts';
-import { backupOf, detailOf, GIB, HOUR, MINUTE, NOW } from '../parts.ts';
+import { archivedOf, backupOf, detailOf, GIB, HOUR, lineOf, MINUTE, NOW } from '../parts.ts';
 import { seenStandby } from '../standby-parts.ts';
-import { dueWorld, type World } from '../world.ts';
+import { dueWorld, world, type World } from '../world.ts';
 
 const { vmid: VMID, source } = seenStandby();
 const target = { cluster: 'home', node: 'pve3' };
@@ -124,6 +124,30 @@ test('a standby of a pruned backup is usable while no newer backup is listed', (
       .decides().kind,
     'blocked',
   );
+});
+
+test('after a failback, a standby from before the failover is not started, even if its backup was pruned', () => {
+  const moved = lineOf({ vmid: 1_000_101, epoch: 1, at: NOW - 5 * HOUR });
+  const origin = backupOf({ vmid: moved.vmid, minutes: 125, archived: archivedOf({ lineage: moved }) });
+  const sourceOf = (backupAt: number, isListed: boolean): string | null | undefined => {
+    const standby = seenStandby({ backupAt });
+    const w = world()
+      .entry('dns', { standby: { target } })
+      .but(({ view }) => Object.assign(view, { guests: [], details: [], standbys: [standby] }))
+      .copy({ node: 'pve1', vmid: 101, epoch: 2, at: NOW - 2 * HOUR, source: origin.volid })
+      .runs('pve3', VMID, { status: 'stopped' }, { status: 'stopped', onboot: false, standby })
+      .dies('pve1')
+      .plug('pve1')
+      .failed();
+    Object.assign(w.state.containers['dns']?.current ?? {}, { source: origin.volid });
+    w.observation.backups = [origin, ...(isListed ? [backupOf({ volid: source, at: backupAt })] : [])];
+    return w.decides().action?.volid;
+  };
+  for (const isListed of [true, false])
+    assert.deepEqual(
+      [isListed, sourceOf(NOW - 6 * HOUR, isListed), sourceOf(NOW - HOUR, isListed)],
+      [isListed, origin.volid, source],
+    );
 });
 
 test('reports a standby that is missing, or whose node does not respond', () => {
