@@ -60,22 +60,22 @@ function* keysOf(given: unknown, at: string): Generator<string> {
   yield* keysOf(schema.additionalProperties, `${at}.*`);
 }
 
-test('no key of a journal, the state, an event or a plan is renamed or dropped', () => {
+test('no key of a journal, the state, an event or a plan is renamed, dropped or given a new word', () => {
   const schemas = { journal: Operation, state: State, event: EventRecord, plan: Plan };
   const now = new Set(
     Object.entries(schemas).flatMap(([name, schema]) => [
       ...keysOf(z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any', reused: 'inline' }), name),
     ]),
   );
-  if ((process.env['RECORD'] ?? '') !== '') {
-    // The list only grows.
-    const known = existsSync(KEYS) ? readFileSync(KEYS, 'utf8').trimEnd().split('\n') : [];
+  const known = new Set(readFileSync(KEYS, 'utf8').trimEnd().split('\n'));
+  const placeOf = (key: string): string => key.replace(/=.*/, '=');
+  const places = new Set([...known].map(placeOf));
+  const newWords = [...now].filter((key) => !known.has(key) && places.has(placeOf(key)));
+  assert.deepEqual(newWords, [], 'an earlier version refuses a file with these words; add an optional key');
+  // The list only grows.
+  if ((process.env['RECORD'] ?? '') !== '')
     writeFileSync(KEYS, `${[...new Set([...known, ...now])].toSorted().join('\n')}\n`);
-  }
-  const gone = readFileSync(KEYS, 'utf8')
-    .trimEnd()
-    .split('\n')
-    .filter((key) => !now.has(key));
+  const gone = [...known].filter((key) => !now.has(key));
   assert.deepEqual(gone, [], 'existing files contain these keys');
 });
 

@@ -15,6 +15,18 @@ import { readObservation, writeObservation } from '../../lib/state/observation.t
 import { openOperations } from '../../lib/state/operations.ts';
 import { loadPlan, savePlan } from '../../lib/state/plans.ts';
 import { openState } from '../../lib/state/store.ts';
+import { Questions } from '../../lib/features/phone/model/questions.ts';
+import { earlierDelay } from '../../lib/features/setup/install/onboot-delay.ts';
+import { readCreatedResources } from '../../lib/features/setup/install/privileges/created-resources.ts';
+import { readDays } from '../../lib/state/availability.ts';
+import { readDrillResults, readUntested } from '../../lib/state/drill-results.ts';
+import { readHeartbeatRecord } from '../../lib/state/heartbeat.ts';
+import { virtualMachines } from '../../lib/state/kinds.ts';
+import { readStoredInventory } from '../../lib/state/last-valid.ts';
+import { savedConfigTest } from '../../lib/state/saved-configs.ts';
+import { readStandbys } from '../../lib/state/standbys.ts';
+import { updateWitnessQuery } from '../../lib/state/witness-queries.ts';
+import { openOutbox } from '../../lib/tell/notify/outbox.ts';
 import { count } from '../contract/count.ts';
 import { scratch } from './children.ts';
 
@@ -98,6 +110,52 @@ describe('a state directory of an earlier version', () => {
       assert.deepEqual(loadPlan(dir, plan.id, clock.now()), plan);
     });
 });
+
+const Written = z.record(z.string(), z.unknown());
+
+function assertJournals(dir: string, folder: 'drills' | 'standbys'): void {
+  const { operations, problems } = openOperations(dir, { clock, folder }).list();
+  assert.deepEqual([problems, operations.length], [[], readdirSync(join(dir, folder)).length]);
+  for (const op of operations) assertHolds(op, jsonOf(join(dir, folder, `${op.id}.json`)));
+}
+
+/** By name in the directory: asserts that the reader returns what was written. */
+const OTHER_FILES: Readonly<
+  Record<string, (dir: string, written: Record<string, unknown>) => void | Promise<void>>
+> = {
+  configs: (dir) => assert.ok(savedConfigTest({ local: dir })('db', 1)),
+  days: (dir) => assertHolds(readDays(dir, clock.now()).days, [jsonOf(join(dir, 'days', '2026-11-22.json'))]),
+  drills: (dir) => assertJournals(dir, 'drills'),
+  standbys: (dir) => assertJournals(dir, 'standbys'),
+  'drilled.json': (dir, written) =>
+    assertHolds({ containers: readDrillResults(dir), untested: readUntested(dir) }, written),
+  'heartbeat.json': (dir, written) => assertHolds(readHeartbeatRecord(dir), written),
+  'kinds.json': (dir) => assert.deepEqual(virtualMachines(dir), ['db']),
+  'last-valid.json': (dir, written) => assertHolds(readStoredInventory(dir, String(written['dir'])), written),
+  'made.json': (dir, written) => assertHolds({ clusters: readCreatedResources(dir) }, written),
+  'onboot-delays.json': (dir, written) =>
+    assertHolds({ clusters: { pve1: earlierDelay(dir, 'pve1') } }, written),
+  'outbox.json': (dir, { waiting }) => assertHolds(openOutbox(dir, deps).waiting(), waiting),
+  'phone.json': (dir, written) => assertHolds(Questions.parse(jsonOf(join(dir, 'phone.json'))), written),
+  'standbys.json': (dir, written) => assertHolds(readStandbys(dir), written),
+  'witness.json': async (dir, { witnesses }) => {
+    for (const [node, query] of Object.entries(Written.parse(witnesses)))
+      assertHolds(await updateWitnessQuery({ dir, clock }, node, (last) => last ?? assert.fail(node)), query);
+  },
+};
+
+for (const [file, assertRead] of Object.entries(OTHER_FILES))
+  test(`${file} of earlier versions can be read`, async () => {
+    const samples = folders.filter(({ name }) => existsSync(join(VERSIONS, name, file)));
+    assert.ok(samples.length > 0);
+    for (const { name } of samples) {
+      const dir = copyOf(join(VERSIONS, name));
+      const { version: _version, ...written } = file.endsWith('.json')
+        ? Written.parse(jsonOf(join(dir, file)))
+        : {};
+      await assertRead(dir, written);
+    }
+  });
 
 /** An observation is only valid for minutes, so one in an older format is refused, and the next run creates a new one. */
 async function assertObservation(dir: string): Promise<void> {
