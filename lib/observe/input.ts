@@ -26,6 +26,8 @@ export interface ObserveInput {
   readonly backups?: boolean | undefined;
   /** A backup (volid) that the operator has requested. It is read regardless of which copy it belongs to. */
   readonly requestedBackup?: string | undefined;
+  /** The backup that the current copy was restored from is read too, because the copy's own may not restore. */
+  readonly restoreFailed?: boolean | undefined;
   /** false: skips service checks, for cases where an online node's status is enough. Default true. */
   readonly services?: boolean | undefined;
   /** Targets that timed out in earlier polls of this process. Default: none. */

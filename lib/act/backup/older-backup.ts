@@ -31,7 +31,10 @@ export async function listAround(
   failed: string,
 ): Promise<BackupListing> {
   const { apis, guest, runtime, signal, state } = context;
-  const observation = await observeGuestFresh(context, guest, { requestedBackup: failed });
+  const observation = await observeGuestFresh(context, guest, {
+    requestedBackup: failed,
+    restoreFailed: true,
+  });
   const { backups, clusters } = observation;
   const macs = knownMacs(guest, current, observation, state.read().containers[guest.name]);
   return {

@@ -9,7 +9,9 @@ import type { ObserveInput } from '../../observe/input.ts';
 import { observe } from '../../observe/observe.ts';
 import type { ActContext } from './context.ts';
 
-type Options = Partial<Pick<ObserveInput, 'backups' | 'services' | 'suspects' | 'requestedBackup'>> & {
+type Options = Partial<
+  Pick<ObserveInput, 'backups' | 'services' | 'suspects' | 'requestedBackup' | 'restoreFailed'>
+> & {
   readonly neighbours?: boolean;
   /** What a journal knows about the guests, and the state does not yet. */
   readonly assumed?: Partial<GuestState>;
@@ -37,6 +39,7 @@ export async function observeGuestsFresh(
     services = true,
     suspects = [],
     requestedBackup,
+    restoreFailed,
     assumed,
   }: Options = {},
 ): Promise<Observation> {
@@ -63,6 +66,7 @@ export async function observeGuestsFresh(
     services,
     suspects,
     requestedBackup,
+    restoreFailed,
     timeouts,
   });
   const views = Object.values(seen.clusters);

@@ -9,7 +9,7 @@ import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
-import { vmidOfVolid } from '../../model/cluster/volid.ts';
+import { archiveOf, vmidOfVolid } from '../../model/cluster/volid.ts';
 import { readBackupStorage } from './backups.ts';
 import type { ObserveInput } from '../input.ts';
 import { addStorageHosts } from './storage-hosts.ts';
@@ -21,7 +21,7 @@ import { isUnlisted } from '../../decide/backups/storages.ts';
 
 /**
  * Reads the backups of the `due` guests with one listing per storage, regardless of the number of guests. If a copy has
- * no backup yet, a second listing finds those of the copy that it was restored from.
+ * no usable backup, a second listing finds those of the copy that it was restored from.
  */
 export async function readDueBackups(
   input: ObserveInput,
@@ -42,12 +42,14 @@ export async function readDueBackups(
     ...(named === null ? [] : [named]),
   ]);
   const now = runtime.clock.now();
+  const readable = own.filter(({ volid }) => state.unreadableBackups?.[archiveOf(volid)] === undefined);
   const lackingBackup = subjects.filter(({ guest, current, macs }) => {
     const source = current?.source === undefined ? null : vmidOfVolid(current.source);
     if (current === null || source === null || source === current.vmid || source === named) return false;
     if (backupListProblem(observation, guest, current) !== null) return false;
-    const { chosen, tooOld } = chooseBackup(own, { guest, current, macs, now });
-    return chosen === null && tooOld === null;
+    // After a failback, the backups of an earlier copy have the same vmid.
+    const { chosen, tooOld } = chooseBackup(readable, { guest, current, macs, now, ownOnly: true });
+    return input.restoreFailed === true || (chosen === null && tooOld === null);
   });
   const earlier = await listBackups(input, observation, lackingBackup, ({ source }) => {
     const vmid = source === undefined ? null : vmidOfVolid(source);

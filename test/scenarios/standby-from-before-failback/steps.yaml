@@ -1,0 +1,13 @@
+- cron
+- wait 20s
+- api DELETE /nodes/pve2/storage/nas/content/BACKUP(101,1)
+- run failover web --planned --to pve2
+- expect exit 0
+- always /POST .nodes.pve1.vzdump/ answers 500 got timeout
+- run failback web
+- expect vmid 101 on pve1
+- kill pve1
+- cron 3
+- expect running web on pve2
+- expect answers web
+- expect restored BACKUP(1000101,1)

@@ -1,0 +1,15 @@
+- cron
+- run failover web --planned
+- always /POST .nodes.pve1.vzdump/ answers 500 got timeout
+- run failback web
+- no faults
+- wait 7h
+- back up 101 on pbs
+- cron
+- a chunk of BACKUP(101,1) is corrupt
+- kill pve1
+- cron 3
+- expect said /--backup \S+ct.1000101/
+- cron
+- expect said /--backup \S+ct.1000101/
+- expect nothing runs of web
