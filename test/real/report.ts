@@ -11,6 +11,8 @@ export interface Outcome {
   readonly ms: number;
 }
 
+type Result = 'ok' | 'skip' | 'FAIL';
+
 /** `types`: the type of each storage. `standIns`: as the config declares them. */
 export function summarize(
   title: string,
@@ -25,15 +27,18 @@ export function summarize(
       .flatMap(({ variant }) => describeParts(variant.combination, types, standIns));
     lines.push(name, ...[...parts, ...group.map(describeOutcome)].map((line) => `  ${line}`), '');
   }
-  const passed = outcomes.filter(({ hasPassed }) => hasPassed).length;
-  const skipped = outcomes.reduce((sum, outcome) => sum + outcome.skipped, 0);
-  const total = `${title}: ${passed} passed, ${outcomes.length - passed} failed, ${skipped} steps skipped`;
+  const count = (result: Result): number => outcomes.filter((each) => resultOf(each) === result).length;
+  const total = `${title}: ${count('ok')} passed, ${count('FAIL')} failed, ${count('skip')} with skipped steps`;
   return [...lines, total].join('\n');
 }
 
-function describeOutcome({ variant, hasPassed, skipped, ms }: Outcome): string {
-  const result = hasPassed ? (skipped > 0 ? 'skip' : 'ok') : 'FAIL';
-  return `${result.padEnd(4)}  ${variant.label} (${Math.ceil(ms / 60_000)} min)`;
+function resultOf({ hasPassed, skipped }: Outcome): Result {
+  if (!hasPassed) return 'FAIL';
+  return skipped > 0 ? 'skip' : 'ok';
+}
+
+function describeOutcome(outcome: Outcome): string {
+  return `${resultOf(outcome).padEnd(4)}  ${outcome.variant.label} (${Math.ceil(outcome.ms / 60_000)} min)`;
 }
 
 function describeParts(

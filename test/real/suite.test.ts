@@ -122,6 +122,6 @@ vm+local-lvm+pbs
   stand-in for smart plugs and notification targets: served by the suite
   FAIL  b (1 min)
 
-today: 2 passed, 1 failed, 1 steps skipped`,
+today: 1 passed, 1 failed, 1 with skipped steps`,
   );
 });
