@@ -4,7 +4,7 @@ import { setMaxListeners } from 'node:events';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { main } from '../../lib/cli/main.ts';
+import { main, type Commands } from '../../lib/cli/main.ts';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
 import { labDispatcher } from '../../lib/lab/dispatcher.ts';
@@ -24,6 +24,17 @@ export const ADDRESSES = { pve1: '10.0.0.11', pve2: '10.0.1.11' } as const;
 export const FINGERPRINT = Array<string>(32).fill('AB').join(':');
 export const PASSWORDS = { pve1: password('first'), pve2: password('second') } as const;
 type Node = keyof typeof ADDRESSES;
+
+/** `init` doesn't take these nodes for a lab, so as root it would install the service on the machine that runs the tests. */
+const WITHOUT_INSTALL: Commands = {
+  ...COMMANDS,
+  install: {
+    usage: 'install',
+    describe: '',
+    group: 'setup',
+    load: () => assert.fail('a test must decline the installation'),
+  },
+};
 
 /** The first pattern that matches a question gives the reply; a function is called for it. */
 export type Replies = readonly (readonly [RegExp, string | (() => string)])[];
@@ -121,7 +132,7 @@ export function twoNodes(t: TestContext, worlds: Readonly<Record<Node, object>>,
     const words = [...line.split(' '), '--inventory', dir, '--state', join(folder, 'state')];
     const io = { out: print, err: print, tty: process.env['SHOW'] !== undefined, columns: 80 };
     const code = await clock.run(
-      main(words, COMMANDS, { runtime, io, signal, cwd: folder, asker: replies && (() => asker) }),
+      main(words, WITHOUT_INSTALL, { runtime, io, signal, cwd: folder, asker: replies && (() => asker) }),
     );
     if (process.env['SHOW'] !== undefined) console.log(`$ proxwarden ${line}\n${output}`);
     return { code, output, asked };
