@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, readdirSync, renameSync, rmSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { systemClock } from '../../lib/util/clock.ts';
+import { systemClock, type Clock } from '../../lib/util/clock.ts';
 import { Lab } from '../../lib/lab/lab.ts';
 import { Bench, WORLD, countingHex, list, record } from './world.ts';
 
@@ -119,11 +119,15 @@ test('the same calls give the same ids in every run', async () => {
 });
 
 test('the lab runs on the system clock, optionally faster', async () => {
-  const lab = new Lab({ clock: systemClock, world: WORLD, randomHex: countingHex(), speed: 1_000 });
-  const before = Date.now();
+  const waits: number[] = [];
+  const clock: Clock = {
+    ...systemClock,
+    sleep: (ms, signal) => (waits.push(ms), systemClock.sleep(ms, signal)),
+  };
+  const lab = new Lab({ clock, world: WORLD, randomHex: countingHex(), speed: 1_000 });
   await lab.stopByHand(101);
   await lab.startByHand(101);
-  assert.ok(Date.now() - before < 1_000);
+  assert.ok(waits.length > 0 && Math.max(...waits) < 100, waits.join(', '));
   lab.kill('pve1');
   assert.equal(lab.plug('pve1'), 'on', 'a failed node’s plug may be on, because only a fence switches it');
   lab.setPlug('pve1', 'off');

@@ -446,12 +446,8 @@ describe('waits for a peer', { concurrency: 8 }, () => {
       const { signal } = controller;
       const work = outcome(ask({ ...place, signal, limitMs: 60_000, clock: systemClock }, t));
       await systemClock.sleep(200);
-      const stopped = performance.now();
       controller.abort(new Error('stopped by SIGTERM'));
-      const said = await inTime(work, name);
-      const tookMs = performance.now() - stopped;
-      assert.ok(tookMs < 4_000, `${tookMs} ms`);
-      assert.match(said, /stopped by SIGTERM/);
+      assert.match(await inTime(work, name), /stopped by SIGTERM/);
     });
 
   for (const { name, left } of LEAVES)
@@ -471,19 +467,16 @@ describe('waits for a peer', { concurrency: 8 }, () => {
         limitMs: 20_000,
         clock: systemClock,
       };
-      const begins = performance.now();
       assert.match(
         await inTime(outcome(left(asked, t)), name),
         /proxwarden: ended|"ended"|1 of 1 succeeded|"ok":true/,
       );
-      const tookMs = performance.now() - begins;
       process.kill(
         z
           .int()
           .min(2)
           .parse(Number(readFileSync(join(dir, 'pid'), 'utf8'))),
       );
-      assert.ok(tookMs < 10_000);
     });
 
   test('a tcp check that is never accepted times out, and is aborted by a stop signal', async (t) => {

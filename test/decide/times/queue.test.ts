@@ -53,8 +53,15 @@ test('limits of zero allow no automatic failover', () => {
   assert.deepEqual(minutes(turns(2, { manual: true }), { failoversPerHour: 0 }), [5, 7]);
 });
 
-test('handles a node with thousands of guests', () => {
-  const begun = performance.now();
-  assert.equal(minutes(turns(3_000)).length, 3_000);
-  assert.ok(performance.now() - begun < 5_000);
+test('with thousands of guests, each finds its slot in a few searches of the queue', () => {
+  let searches = 0;
+  const limits = {
+    ...LIMITS,
+    get restoresPerNode() {
+      searches += 1;
+      return LIMITS.restoresPerNode;
+    },
+  };
+  assert.equal(estimateRecoveryTimes(turns(3_000), limits).size, 3_000);
+  assert.ok(searches >= 3_000 && searches <= 3 * 3_000, `${searches} searches`);
 });

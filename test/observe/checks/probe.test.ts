@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
-import type { Clock } from '../../../lib/util/clock.ts';
+import { systemClock, type Clock } from '../../../lib/util/clock.ts';
 import { execFile } from '../../../lib/system/exec.ts';
 import { runProbe } from '../../../lib/observe/checks/probe.ts';
 import { findInHostsFile } from '../../../lib/util/hosts-file.ts';
@@ -133,13 +133,18 @@ test('an outer abort rejects with its reason, during an attempt and between two'
   });
 });
 
-test('an unresponsive address times out without a sign of life', async (t) => {
+test('an unresponsive address times out at its deadline, without a sign of life', async (t) => {
   const port = await silentPort(t);
-  const start = performance.now();
-  const result = await probe({ kind: 'tcp', host: '127.0.0.1', port }, { timeoutMs: 300 });
+  const waits: number[] = [];
+  const clock: Clock = {
+    now: () => 0,
+    sleep: (ms, signal) => (waits.push(ms), systemClock.sleep(ms, signal)),
+  };
+  const spec = { kind: 'tcp', host: '127.0.0.1', port, label: 'tcp', timeoutMs: 300, attempts: 1 } as const;
+  const result = await runProbe(spec, { clock, exec: execFile, path: '' });
   assert.deepEqual([result.ok, result.answered, result.latencyMs], [false, false, null]);
   assert.equal(result.reason, 'no response within 300 ms');
-  assert.ok(performance.now() - start < 900);
+  assert.deepEqual(waits, [300]);
 });
 
 test('network and local errors are not a sign of life', () => {

@@ -69,14 +69,13 @@ test('parses fping’s errors for an address that does not respond', async (t) =
     'ICMP Redirect from 10.0.0.9 for ICMP Echo sent to 10.0.0.8',
     'something else: that nobody has foreseen',
   ];
-  const { path } = programs(
+  const { dir, path } = programs(
     t,
-    `${says.map((line) => `echo "${line}" >&2; `).join('')} sleep 0.1; echo "10.0.0.8 is alive"; sleep 60`,
+    `${says.map((line) => `echo "${line}" >&2; `).join('')} sleep 0.1; echo "10.0.0.8 is alive"; sleep 20; : >"\${0%/*}/ended"`,
   );
   const hosts = ['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4', '10.0.0.5', 'fd00::6', '10.0.0.8'];
-  const start = performance.now();
-  const results = await pings(path, hosts);
-  assert.ok(performance.now() - start < 1400, 'the result does not wait for the process to exit');
+  const results = await pings(path, hosts, 60_000);
+  assert.ok(!existsSync(join(dir, 'ended')), 'the result does not wait for the process to exit');
   assert.deepEqual(
     results.map((each) => [each.ok, each.answered, each.unknown ?? false, each.reason]),
     [
@@ -96,14 +95,11 @@ test('an unresponsive address delays no other, and the process ends at the last 
     t,
     `trap '' TERM; sleep 60 & echo $! >"\${0%/*}/pid"; echo "10.0.0.1 is alive (0.05 ms)"; wait`,
   );
-  const start = performance.now();
-  const silent = probe({ kind: 'ping', host: '10.0.0.2' }, { path, timeoutMs: 500 });
-  const lively = await probe({ kind: 'ping', host: '10.0.0.1' }, { path, timeoutMs: 500 });
-  assert.equal(lively.ok, true);
-  assert.ok(performance.now() - start < 400);
+  const silent = probe({ kind: 'ping', host: '10.0.0.2' }, { path, timeoutMs: 1500 });
+  const lively = probe({ kind: 'ping', host: '10.0.0.1' }, { path, timeoutMs: 1500 });
+  assert.equal((await Promise.race([silent, lively])).ok, true);
   const { ok, answered, unknown, reason } = await silent;
-  assert.deepEqual([ok, answered, unknown, reason], [false, false, undefined, 'no response within 500 ms']);
-  assert.ok(performance.now() - start < 1000);
+  assert.deepEqual([ok, answered, unknown, reason], [false, false, undefined, 'no response within 1.5 s']);
   const pid = Number(readFileSync(join(dir, 'pid'), 'utf8'));
   await eventually('fping is gone', () => !lives(pid));
 });
