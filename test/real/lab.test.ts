@@ -1,8 +1,12 @@
 /** Plays the sequences of `npm run test:real` in the lab. SEQUENCE=a,b selects by label; SHOW=1 prints the transcripts. */
+import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { messageOf } from '../../lib/util/errors.ts';
+import { Cluster } from './cluster.ts';
 import { LAB_SITE, LabDriver } from './lab-driver.ts';
+import { isOwnJob } from './reset.ts';
 import { loadVariants, play } from './sequence.ts';
+import { until } from './wait.ts';
 
 /** Of the variants on further combinations, only these run without SEQUENCE. */
 const SAMPLE = new Set([
@@ -12,6 +16,16 @@ const SAMPLE = new Set([
 const words = process.env['SEQUENCE']?.split(',');
 const isSelected = (label: string): boolean =>
   words?.some((word) => label.includes(word)) ?? (!label.includes('@') || SAMPLE.has(label));
+
+/** The backup jobs that a reset would leave to the next sequence. */
+async function leftoverJobs(driver: LabDriver): Promise<string[]> {
+  const cluster = new Cluster(driver);
+  for (const { name } of cluster.nodes) await cluster.connect(name).then(() => cluster.powerOn(name));
+  const jobs = await until(driver, 'the backup jobs are listed', () =>
+    Promise.all(cluster.parts().map((part) => part.column('/cluster/backup', 'id'))),
+  );
+  return jobs.flat().filter((id) => !isOwnJob(id));
+}
 
 for (const variant of await loadVariants(LAB_SITE)) {
   if (!isSelected(variant.label)) continue;
@@ -26,5 +40,6 @@ for (const variant of await loadVariants(LAB_SITE)) {
     } catch (error) {
       throw new Error(`${driver.transcript.slice(-40).join('\n')}\n${messageOf(error)}`, { cause: error });
     }
+    assert.deepEqual(await driver.clock.run(leftoverJobs(driver)), []);
   });
 }

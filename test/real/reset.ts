@@ -21,6 +21,11 @@ function isOwn(vmid: number): boolean {
   return isDrillVmid(vmid) || (original >= FIRST_VMID && original < FIRST_VMID + 99);
 }
 
+/** Whether ProxWarden or a sequence has created this backup job. */
+export function isOwnJob(id: string): boolean {
+  return /^(proxwarden|suite-)/.test(id);
+}
+
 const Volume = z.object({
   volid: z.string(),
   vmid: z.coerce.number().optional(),
@@ -88,7 +93,7 @@ export async function reset(driver: Driver, cluster: Cluster): Promise<void> {
       await cluster.call('DELETE', `${path}/${id}`);
   };
   await remove('/cluster/ha/resources', 'sid', (sid) => isOwn(Number(sid.split(':')[1])));
-  await remove('/cluster/backup', 'id', (id) => id.startsWith('proxwarden'));
+  await remove('/cluster/backup', 'id', isOwnJob);
   await Promise.all(cluster.nodes.map(({ name }) => clearNode(driver, cluster, name)));
   const frequent = await frequentStorages(driver, cluster);
   for (const { node, storage } of places(cluster, [...storagesOf(driver.site), ...frequent]))

@@ -74,7 +74,7 @@ export const backupJob = new Sequence(
       assert.equal((await jobs()).length, 1);
       assert.deepEqual(await protections(old.vmid), [false, false, false]);
       await cluster.call('POST', '/cluster/backup', {
-        id: 'old',
+        id: 'suite-old',
         vmid: old.vmid,
         storage,
         schedule: 'sat 01:00',
