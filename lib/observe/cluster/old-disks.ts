@@ -85,6 +85,10 @@ export async function readOldDisks(
           // All nodes give the same list of a shared storage.
           !(s.shared && view.storages.findIndex((o) => o.storage === s.storage && o.active) < index),
       );
+      for (const { storage, content } of places.filter((place) => !listsDisksWithoutConfig(place)))
+        problems.push(
+          `storage ${storage} does not list disks without a config, because it is not enabled for disk images; run \`pvesm set ${storage} --content ${[...content, 'images'].join(',')}\` on a node`,
+        );
       const lists = await Promise.all(
         places.flatMap(({ node, storage }) =>
           vmids.map((vmid) =>
@@ -144,6 +148,11 @@ export function areDisksHidden(privileges: Privileges, storage: string, vmid: nu
     !heldAt(privileges, `/storage/${storage}`).has('Datastore.Allocate') &&
     !heldAt(privileges, `/vms/${vmid}`).has('VM.Config.Disk')
   );
+}
+
+/** A disk without a config counts as `images`, so a storage for containers only leaves it out of its list. */
+export function listsDisksWithoutConfig({ content }: { readonly content: readonly string[] }): boolean {
+  return content.includes('images');
 }
 
 /** The guest's own vmid, and those of its copies. */

@@ -9,7 +9,7 @@ import type { ClusterView, Observation } from '../../model/cluster/observation.t
 import type { OutdatedEntry } from '../../model/cluster/outdated-view.ts';
 import { type TaskListEntry, isSuccessStatus } from '../../pve/replies/guest.ts';
 import type { ObserveInput } from '../input.ts';
-import { areDisksHidden } from './old-disks.ts';
+import { areDisksHidden, listsDisksWithoutConfig } from './old-disks.ts';
 import { NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
 
 type OutdatedContext = Pick<ObserveInput, 'inventory' | 'state'>;
@@ -64,7 +64,7 @@ async function confirmEntry(
 }
 
 /**
- * The volumes with the copy's vmid on its node; null: the token can't see them (true of the token that `init` creates).
+ * The volumes with the copy's vmid on its node; null: they may be hidden, as they are from the token that `init` creates.
  */
 async function disksOf(
   { storages }: ClusterView,
@@ -76,12 +76,10 @@ async function disksOf(
     ({ node, content }) => node === copy.node && content.includes(diskContent(copy)),
   );
   const privileges = await api.inspect.privileges(options);
+  const isListed = (place: ClusterView['storages'][number]): boolean =>
+    place.active && listsDisksWithoutConfig(place) && !areDisksHidden(privileges, place.storage, copy.vmid);
   // A node that has just booted has not reported its storages yet.
-  if (
-    here.length === 0 ||
-    here.some(({ storage, active }) => !active || areDisksHidden(privileges, storage, copy.vmid))
-  )
-    return null;
+  if (here.length === 0 || !here.every(isListed)) return null;
   const lists = await Promise.all(
     here.map(({ storage }) => api.volumes(copy.node, storage, copy.vmid, options)),
   );

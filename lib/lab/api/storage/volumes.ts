@@ -52,7 +52,7 @@ async function content({ world, caller, node, params }: Call): Promise<unknown> 
         [`/vms/${disk.vmid}`, ...(pool === undefined ? [] : [`/pool/${pool}`])].some((path) =>
           caller.may(path, 'VM.Config.Disk'),
         ));
-    if ((type !== undefined && type !== kind) || !shown) continue;
+    if (!wanted(kind) || !shown) continue;
     entries.push({
       volid: disk.volid,
       content: kind,

@@ -1,0 +1,32 @@
+- cron
+- kill pve1
+- cron 4
+- expect running web on pve2
+- wait 5m
+- cron
+- kill pve2
+- plug pve1 on
+- wait 1m
+- cron
+- expect running web on pve1
+- wait 20m
+- revive pve2
+- wait 30s
+- cron
+- expect exit 4
+- expect no vmid 1000101
+- expect running web on pve1
+- expect verdict of web unhealthy
+- expect recorded web as 1000101 on pve2
+- expect not said /forget-copy/
+- cron
+- expect running web on pve1
+- put the saved config back
+- expect onboot 1000101 off
+- cron
+- expect running web on pve2
+- cron 3
+- expect recorded web as 1000101 on pve2
+- expect onboot 1000101 on
+- expect onboot 101 off
+- expect exit 0
