@@ -8,8 +8,7 @@ import { openStage } from './peers.ts';
 /** Prints the process's peak memory use, in KiB, as its last line. */
 const PEAK = 'data:text/javascript,process.on("exit",()=>console.error(process.resourceUsage().maxRSS))';
 
-const MEMORY_LIMIT =
-  'Half of the memory is garbage that Node.js has not collected yet. 60 to 90 MB are in use.';
+const MEMORY_LIMIT = 'The peak includes garbage that Node.js has not collected yet.';
 
 interface Tick {
   /** Runs without a state, which read the config of every container. */
