@@ -26,7 +26,7 @@ describe('the state directory', { concurrency: 3 }, () => {
     assert.equal(good.code, 0, good.stderr);
     const file = join(stage.state, 'state.json');
     const text = readFileSync(file, 'utf8');
-    // test/state/versions has other broken files.
+    // test/integration/state/versions has other broken files.
     const broken: readonly (readonly [string, RegExp])[] = [
       [text.slice(0, 200), /state file .*state\.json is corrupt/],
       [

@@ -4,7 +4,7 @@ import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { listen } from '../observe/probe-helpers.ts';
+import { listen } from '../integration/observe/probe-helpers.ts';
 import { openInside } from './in-process.ts';
 import { assertRefused, told } from './stage.ts';
 

@@ -8,9 +8,9 @@ import * as z from 'zod';
 import { Lab } from '../../lib/lab/lab.ts';
 import { startLabServer } from '../../lib/lab/sockets/server.ts';
 import { systemClock } from '../../lib/util/clock.ts';
-import { SECRET, TOKEN } from '../cli/init-cluster.ts';
-import { countingHex } from '../lab/world.ts';
-import { identity, tempFolder, type Identity } from '../observe/probe-helpers.ts';
+import { SECRET, TOKEN } from '../integration/cli/init-cluster.ts';
+import { countingHex } from '../unit/lab/world.ts';
+import { identity, tempFolder, type Identity } from '../integration/observe/probe-helpers.ts';
 import { network } from './init-stage.ts';
 import { proxwarden, told } from './stage.ts';
 

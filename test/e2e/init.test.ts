@@ -1,4 +1,4 @@
-/** Tests `init` against a lab, with flags and interactively. Its decisions are tested in test/cli/init.test.ts. */
+/** Tests `init` against a lab, with flags and interactively. Its decisions are tested in test/integration/cli/init.test.ts. */
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';

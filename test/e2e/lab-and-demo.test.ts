@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import * as z from 'zod';
 import { examplePorts } from '../../lib/lab/control/example.ts';
 import { wrapLines } from '../../lib/tell/formats/wrap.ts';
-import { freeBase, tcp } from '../lab/sockets.ts';
+import { freeBase, tcp } from '../unit/lab/sockets.ts';
 import { inProcess } from './in-process.ts';
 import { assertRefused, proxwarden, told, type Ran } from './stage.ts';
 

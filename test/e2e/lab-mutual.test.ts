@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freeBase, temporaryFolder } from '../lab/sockets.ts';
+import { freeBase, temporaryFolder } from '../unit/lab/sockets.ts';
 import { proxwarden, told } from './stage.ts';
 
 test("in the lab's mutual pair, each node has its own instance, which fails with it", async (t) => {

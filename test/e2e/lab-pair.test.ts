@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freeBase } from '../lab/sockets.ts';
+import { freeBase } from '../unit/lab/sockets.ts';
 import { inProcess } from './in-process.ts';
 import { proxwarden, quick, told } from './stage.ts';
 

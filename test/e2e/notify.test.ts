@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { listen } from '../observe/probe-helpers.ts';
+import { listen } from '../integration/observe/probe-helpers.ts';
 import { openInside } from './in-process.ts';
 import { assertRefused, told } from './stage.ts';
 

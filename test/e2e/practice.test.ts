@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freeBase } from '../lab/sockets.ts';
+import { freeBase } from '../unit/lab/sockets.ts';
 import { haveTerminal, talk } from './pty.ts';
 import { proxwarden, told } from './stage.ts';
 

@@ -23,7 +23,7 @@ import { labUp, type RunningLab } from '../../lib/lab/control/control.ts';
 import { EXAMPLE_TOKEN_ID, examplePorts } from '../../lib/lab/control/example.ts';
 import { exampleInventory } from '../../lib/lab/control/example-inventory.ts';
 import type { WorldSpec } from '../../lib/lab/spec.ts';
-import { freePort } from '../lab/sockets.ts';
+import { freePort } from '../unit/lab/sockets.ts';
 import { tokenSecret } from '../secrets.ts';
 
 /** `npm run build` writes the command there. The variable names another build to test. */

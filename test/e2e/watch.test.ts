@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { systemClock } from '../../lib/util/clock.ts';
 import { openState } from '../../lib/state/store.ts';
-import { tempFolder } from '../observe/probe-helpers.ts';
+import { tempFolder } from '../integration/observe/probe-helpers.ts';
 import { haveTerminal, resize, talk, type Answer, type Talk } from './pty.ts';
 import { proxwarden, told } from './stage.ts';
 

@@ -13,7 +13,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import * as z from 'zod';
-import { count } from '../contract/count.ts';
+import { count } from '../integration/contract/count.ts';
 import { numbers } from '../numbers.ts';
 import { inWorker, serve, Workers } from '../scenarios/harness/workers.ts';
 import { draw, hasChanged } from './draw.ts';

@@ -5,10 +5,10 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import * as z from 'zod';
-import { count } from '../contract/count.ts';
+import { count } from '../integration/contract/count.ts';
 import { numbers } from '../numbers.ts';
-import { playMutual } from '../random/play-mutual.ts';
-import { mutualWorldOf } from '../random/standalone-worlds.ts';
+import { playMutual } from './random/play-mutual.ts';
+import { mutualWorldOf } from './random/standalone-worlds.ts';
 import { Stage } from '../scenarios/harness/stage.ts';
 import { inWorker, serve, Workers } from '../scenarios/harness/workers.ts';
 import { draw } from './draw.ts';

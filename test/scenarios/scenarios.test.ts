@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { count } from '../contract/count.ts';
+import { count } from '../integration/contract/count.ts';
 import { play, Played } from './harness/play.ts';
 import { Recordings } from './harness/recording.ts';
 import { inWorker, serve, Workers } from './harness/workers.ts';

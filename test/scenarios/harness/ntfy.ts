@@ -1,4 +1,4 @@
-/** An ntfy server and a phone. test/phone/ntfy.test.ts runs the same protocol against the real ones. */
+/** An ntfy server and a phone. test/programs/ntfy.test.ts runs the same protocol against the real ones. */
 import assert from 'node:assert/strict';
 import * as z from 'zod';
 import type { LabResponse } from '../../../lib/lab/types.ts';

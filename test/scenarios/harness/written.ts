@@ -8,7 +8,7 @@ import { guestPath } from '../../../lib/pve/calls.ts';
 import type { StagedLab } from './staged-lab.ts';
 import type { Stage } from './stage.ts';
 
-export const LIST = join('test', 'state', 'read-back', 'written.yaml');
+export const LIST = join('test', 'integration', 'state', 'read-back', 'written.yaml');
 const Listed = z.record(z.string(), z.string());
 
 const JOURNALS = ['operations', 'drills', 'rehearsals', 'standbys'];

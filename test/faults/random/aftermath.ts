@@ -1,0 +1,100 @@
+/** The end of a story in which the owner has acted: invariants 14 and 15. */
+import assert from 'node:assert/strict';
+import { isDrillVmid } from '../../../lib/model/copies/drill.ts';
+import type { Stage } from '../../scenarios/harness/stage.ts';
+import type { RandomWorld } from './worlds.ts';
+
+type Step = (text: string) => Promise<void>;
+
+/** One command may uncover the next change. */
+const ALERTS = 3;
+const SETTLES = /`proxwarden (adopt [^`]+|ack \S+ --forget-copy)`/g;
+
+/** Invariant 14: runs the command that each alert names, until ProxWarden has followed the owner's changes. */
+export async function settle({ containers }: RandomWorld, stage: Stage, step: Step): Promise<void> {
+  for (const { name } of containers) {
+    for (let alerts = 0; ; alerts += 1) {
+      const need = stage.state().needs[`container ${name}`];
+      const advice = `${need?.next ?? ''} ${need?.text ?? ''}`;
+      const commands = [...advice.matchAll(SETTLES)].map(([, text = '']) => text);
+      // A dormant alert's condition has ended. It stays on record until the guest has recovered.
+      if (commands.length === 0 || need?.dormant === true) break;
+      // The alert asks whether a guest is the protected one, and the owner knows which ones are not.
+      const command = commands.find((text) => !stage.rules.owner.foreign.has(Number(text.split(' ')[2])));
+      assert.ok(command !== undefined, `14: the alert about ${name} only offers to adopt another guest`);
+      assert.ok(alerts < ALERTS, `14: \`${command}\` does not settle ${name}`);
+      await step(`run ${command}`);
+      assert.equal(stage.exit, 0, `14: the advised \`${command}\` has failed`);
+      await step('cron 2');
+    }
+    const running = stage.labs.running().find(({ hostname }) => hostname === name);
+    if (running !== undefined)
+      assert.equal(
+        stage.state().containers[name]?.current?.vmid,
+        running.vmid,
+        `14: ${name} is not followed`,
+      );
+    const gates = stage.state().needs[`container ${name}`]?.text ?? '';
+    assert.doesNotMatch(
+      gates,
+      /lineage|notes of|generation/,
+      `14: no command settles the alert about ${name}`,
+    );
+  }
+}
+
+/** By vmid: the permissions, the pool, the firewall rules and the jobs of each original. */
+export function attachments({ containers }: RandomWorld, { lab }: Stage): Map<number, string[]> {
+  return new Map(containers.map(({ vmid }) => [vmid, lab.attachedTo(vmid)]));
+}
+
+/**
+ * Invariant 15: after a failback and a cleanup a guest is as before, apart from what those commands name as kept. A
+ * refusal is no violation, since the story may have left the guest without room or in the error state. Returns how many
+ * guests are back on their vmids.
+ */
+export async function goHome(
+  { containers }: RandomWorld,
+  stage: Stage,
+  step: Step,
+  before: ReadonlyMap<number, string[]>,
+): Promise<number> {
+  let home = 0;
+  for (const { name, vmid } of containers) {
+    const copies = () =>
+      stage.labs
+        .containers()
+        .filter((c) => c.hostname === name && (!isDrillVmid(c.vmid) || c.tags.includes('proxwarden')));
+    const current = () => copies().find(({ state }) => state === 'running');
+    if ((current()?.vmid ?? vmid) === vmid) continue;
+    await step(`run failback ${name} --original-vmid --yes`);
+    if (stage.exit !== 0) continue;
+    const failback = stage.log.recent();
+    await step(`run cleanup ${name} --now --yes ${name}`);
+    const told = `${failback}\n${stage.log.recent()}`;
+    for (const old of copies().filter(({ state }) => state !== 'running'))
+      assert.match(
+        stage.log.recent(),
+        new RegExp(`\\b${old.vmid}\\b`),
+        `15: guest ${old.vmid} is kept without a word`,
+      );
+    if (current()?.vmid !== vmid) {
+      assert.match(
+        told,
+        new RegExp(`\\b${vmid}\\b`),
+        `15: ${name} has not got its vmid back, without a word`,
+      );
+      continue;
+    }
+    home += 1;
+    if (!stage.rules.owner.deleted.has(vmid))
+      assert.deepEqual(
+        stage.lab.attachedTo(vmid),
+        before.get(vmid),
+        `15: what names vmid ${vmid} has changed`,
+      );
+    const entries = await stage.run(stage.lab.admin('GET', '/cluster/ha/resources', []));
+    assert.doesNotMatch(entries, new RegExp(`:\\d*${vmid}"`), `15: an HA entry of ${name} is left`);
+  }
+  return home;
+}

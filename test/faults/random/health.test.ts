@@ -1,0 +1,40 @@
+/**
+ * Plays one variant of each trouble in health-stories.ts, and checks the invariants after every step.
+ * `HEALTH_RUNS=20 npm test -- random/health` plays that many new ones of each.
+ */
+import { randomInt } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import * as fc from 'fast-check';
+import { parse } from 'yaml';
+import { readInventory } from '../../scenarios/harness/inventory.ts';
+import { Stage } from '../../scenarios/harness/stage.ts';
+import { carryOut } from '../../scenarios/harness/steps.ts';
+import { WorldFile } from '../../scenarios/harness/world.ts';
+import { TROUBLES } from './health-stories.ts';
+
+const runs = Number(process.env['HEALTH_RUNS'] ?? '0');
+
+async function play(scenario: string, steps: readonly string[]): Promise<void> {
+  const folder = join('test', 'scenarios', scenario);
+  const world = WorldFile.parse(parse(readFileSync(join(folder, 'world.yaml'), 'utf8')));
+  const stage = new Stage(world, { inventory: readInventory(folder) });
+  try {
+    for (const step of steps) {
+      await carryOut(stage, step);
+      await stage.run(stage.settled());
+      stage.check();
+    }
+  } catch (error) {
+    throw new Error(`in ${scenario}: ${steps.join('; ')}\n${stage.log.recent()}`, { cause: error });
+  } finally {
+    stage.close();
+  }
+}
+
+for (const [title, { scenario, steps }] of Object.entries(TROUBLES))
+  test(title, async () => {
+    const sample = runs === 0 ? { seed: 1, numRuns: 1 } : { seed: randomInt(2 ** 31), numRuns: runs };
+    for (const story of fc.sample(steps, sample)) await play(scenario, story);
+  });

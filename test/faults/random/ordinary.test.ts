@@ -1,0 +1,71 @@
+/**
+ * Counts false failovers: the same ordinary troubles (ordinary.ts) with one run a minute and with polls every ten seconds. None
+ * of them is a reason to move anything. Without the grace periods, some would lead to a failover, so the troubles are real ones.
+ * `ORDINARY_RUNS=100 npm test -- ordinary` plays that many new stories of eight troubles at each pace.
+ */
+import assert from 'node:assert/strict';
+import { randomInt } from 'node:crypto';
+import { after, test } from 'node:test';
+import * as fc from 'fast-check';
+import * as z from 'zod';
+import { count } from '../../integration/contract/count.ts';
+import { inWorker, serve, Workers } from '../../scenarios/harness/workers.ts';
+import { NIGHTS, ordinaryStory, playDeath, playOrdinary, type Pace } from './ordinary.ts';
+
+const QUICK = '--for 55s --every 10s';
+const PACES = {
+  minute: { defaults: 'interval: 60s', flags: '' },
+  quick: { defaults: 'interval: 10s', flags: QUICK },
+  'quick without grace periods': {
+    defaults: 'interval: 10s\n  serviceGrace: 0s\n  nodeGrace: 0s',
+    flags: QUICK,
+  },
+} as const satisfies Record<string, Pace>;
+
+/** Nights after which the container stays down, and the reported reason. */
+const MISSED: Readonly<Record<string, RegExp>> = {
+  'a typo in the entry of the affected guest': /inventory/,
+};
+
+const Task = z.object({ pace: z.enum(['minute', 'quick', 'quick without grace periods']), seed: z.number() });
+const Found = z.array(z.string());
+const runs = Number(process.env['ORDINARY_RUNS'] ?? '0');
+
+if (inWorker)
+  serve(async (text) => {
+    const { pace, seed } = Task.parse(JSON.parse(text));
+    const [story = []] = fc.sample(ordinaryStory, { seed, numRuns: 1 });
+    const found = await playOrdinary(story, PACES[pace]).catch((error: unknown) => {
+      throw new Error(`with the seed ${seed}: ${JSON.stringify(story)}`, { cause: error });
+    });
+    return JSON.stringify(found.map((one) => `${one}\n${JSON.stringify(story)}`));
+  });
+else tell();
+
+function tell(): void {
+  const workers = new Workers(import.meta.url);
+  after(() => workers.close());
+  const seeds = runs === 0 ? [1] : Array.from({ length: runs }, () => randomInt(2 ** 31));
+  const failovers = async (pace: keyof typeof PACES, of: readonly number[]): Promise<string[]> => {
+    const told = await Promise.all(of.map((seed) => workers.run(JSON.stringify({ pace, seed }))));
+    return told.flatMap((text) => Found.parse(JSON.parse(text)));
+  };
+  test('ordinary disturbances cause no failover at either poll interval', async (t) => {
+    const [minute, quick] = [await failovers('minute', seeds), await failovers('quick', seeds)];
+    count(
+      t,
+      `false failovers: ${minute.length} with a run a minute, ${quick.length} with polls every ten seconds, in ${seeds.length * 8} ordinary troubles each`,
+    );
+    assert.deepEqual([...minute, ...quick], []);
+  });
+  test('the same disturbances cause failovers without the grace periods', async () => {
+    assert.notEqual((await failovers('quick without grace periods', [1])).length, 0);
+  });
+  for (const [night, steps] of Object.entries(NIGHTS))
+    test(`a node failure is handled despite ${night}`, async () => {
+      const told = await playDeath(steps, PACES.minute);
+      const missed = MISSED[night];
+      if (missed === undefined) assert.equal(told, 'runs');
+      else assert.match(told, missed);
+    });
+}

@@ -1,0 +1,71 @@
+/**
+ * Plays the random stories while the owner keeps using Proxmox VE: between any two steps, and in the middle of
+ * operations. `OWNER_RUNS=100 npm test -- random/owner` plays that many new stories.
+ */
+import * as fc from 'fast-check';
+import { OWNER_ACTIONS } from '../../scenarios/harness/owner.ts';
+import { WorldFile } from '../../scenarios/harness/world.ts';
+import { CALLS, randomSteps } from './acts.ts';
+import { tellStories } from './stories.ts';
+import { NAMES, randomWorld } from './worlds.ts';
+
+/** Most actions concern the first guest, so that they meet its failover. */
+const name = fc.constantFrom(NAMES[0], NAMES[0], NAMES[0], ...NAMES);
+const action = fc
+  .tuple(fc.constantFrom(...Object.keys(OWNER_ACTIONS)), fc.integer({ min: 1, max: 3 }), name)
+  .map(([what, index, n]) => `the owner ${what} copy ${index} of ${n}`);
+
+const ownerSteps: fc.Arbitrary<string[]> = fc.oneof(
+  { weight: 6, arbitrary: action.map((step) => [step]) },
+  {
+    weight: 2,
+    arbitrary: fc
+      .tuple(fc.constantFrom(...CALLS), action)
+      .map(([call, step]) => [`after /${call}/: ${step}`]),
+  },
+  // Going back to the original, and reusing its vmid.
+  {
+    weight: 1,
+    arbitrary: name.map((n) => [`the owner stops copy 2 of ${n}`, `the owner starts copy 1 of ${n}`]),
+  },
+  {
+    weight: 1,
+    arbitrary: fc
+      .tuple(name, fc.constantFrom('creates a guest beside', 'restores for a test'))
+      .map(([n, what]) => [`the owner deletes copy 1 of ${n}`, 'cron', `the owner ${what} copy 1 of ${n}`]),
+  },
+);
+
+tellStories({
+  file: import.meta.url,
+  title: 'whatever the owner does in Proxmox VE, no invariant is violated',
+  worlds: randomWorld.map((drawn) => {
+    const { world, containers } = drawn;
+    const attach = <T>(guest: T): T => ({ ...guest, pool: 'family', acl: { 'user@pve': 'PVEVMUser' } });
+    const jobs = WorldFile.parse({
+      jobs: [{ id: 'nightly', vmids: containers.map(({ vmid }) => vmid) }],
+    }).jobs;
+    const owned = { ...world, containers: world.containers.map(attach), vms: world.vms.map(attach), jobs };
+    return { ...drawn, hasOwner: true, world: owned };
+  }),
+  steps: fc
+    .tuple(
+      fc.boolean(),
+      randomSteps,
+      fc.array(fc.tuple(fc.nat(20), ownerSteps), { minLength: 2, maxLength: 8 }),
+    )
+    .map(([isMoved, steps, added]) => [
+      ...(isMoved ? [`run failover ${NAMES[0]} --planned`, 'cron'] : []),
+      ...steps
+        .slice(0, 20)
+        .flatMap((step, index, { length }) => [
+          ...added.flatMap(([at, more]) => (at % length === index ? more : [])),
+          step,
+        ]),
+    ]),
+  fixed: { seeds: [100], runs: 4 },
+  variable: 'OWNER',
+  words: 'random/owner',
+  told: (all) =>
+    `stories with the owner: ${all.runs} runs, ${all.steps} steps, ${all.operations} operations (${all.failovers} failovers done), ${all.held} guests recovered by an advised command, ${all.home} back on their vmids`,
+});

@@ -1,0 +1,39 @@
+/** A first `init` offers the boot hold, and `uninstall --cluster` names the command that removes it. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { runDiagnosis } from '../../../lib/features/doctor/cli/diagnose.ts';
+import { offerBootHold } from '../../../lib/features/setup/cli/init/boot-hold.ts';
+import { init } from '../../../lib/features/setup/cli/init/init.ts';
+import { uninstallFromCluster } from '../../../lib/features/setup/cli/uninstall-cluster.ts';
+import { loadInventory } from '../../../lib/inventory/load.ts';
+import { installHoldCommand, removeHoldCommand } from '../../../lib/model/cluster/boot-hold.ts';
+import { person } from './init-person.ts';
+import { rootStage } from './init-stage-root.ts';
+
+test('without a root shell the boot hold is a command to paste, which --yes neither asks about nor prints', async (t) => {
+  const { sit, passwordFile } = await rootStage(t);
+  const first = sit('first', { passwordFile, yes: true });
+  await init(first);
+  const inventory = loadInventory(first.dir, { env: {} });
+  const input = { inventory, stateDir: first.stateDir, cluster: undefined, only: undefined };
+  const { findings } = (await runDiagnosis(input, first.invocation)).diagnosis;
+  const printed: string[] = [];
+  const print = (text: string): void => void printed.push(text);
+  const invocation = { ...first.invocation, io: { ...first.invocation.io, out: print, err: print } };
+
+  await offerBootHold({ ...first, invocation, asker: person() }, inventory, findings);
+  assert.deepEqual(printed, []);
+  assert.match(first.told, /run `proxwarden init --boot-hold --print`/);
+
+  await offerBootHold({ ...sit('first', {}, person('')), invocation }, inventory, findings);
+  assert.deepEqual(printed.splice(0), [installHoldCommand()]);
+
+  await uninstallFromCluster({
+    ...first,
+    invocation,
+    inventory,
+    cluster: '',
+    flags: { passwordFile, yes: true },
+  });
+  assert.deepEqual(printed, [removeHoldCommand()]);
+});

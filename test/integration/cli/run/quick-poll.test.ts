@@ -1,0 +1,74 @@
+/** Between full runs, polling the checks is enough for up to a minute, while all guests are healthy. */
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import type { RunResult } from '../../../../lib/act/check-and-failover.ts';
+import { QuickPoller } from '../../../../lib/cli/run/quick-poll.ts';
+import { EXIT } from '../../../../lib/util/errors.ts';
+import { lastPollAt } from '../../../../lib/state/last-poll.ts';
+import { ActBench } from '../../act/bench.ts';
+import { NOW, probeOf } from '../../../unit/decide/parts.ts';
+import { world } from '../../../unit/decide/world.ts';
+import { tempFolder } from '../../observe/probe-helpers.ts';
+
+const SECOND = 1_000;
+const RUN = { code: EXIT.ok, last: false };
+
+/** A full run that started at NOW, with these results. */
+function ran(t: TestContext, found: Partial<RunResult> = {}) {
+  const { clock, context } = new ActBench(t);
+  const service = { answers: true };
+  const runtime = {
+    ...context.runtime,
+    probe: () => Promise.resolve(probeOf(service.answers ? 'ok' : 'silent')),
+  };
+  const pace = { forMs: 55 * SECOND, everyMs: 10 * SECOND };
+  const folder = tempFolder(t);
+  const quickPolls = new QuickPoller(pace, { runtime, signal: new AbortController().signal, folder });
+  const w = world().record('dns', { successes: 2 });
+  const { inventory, observation, state } = w;
+  const calm = { observation, state, decisions: w.decisions(), outcomes: [], findings: [], problems: [] };
+  const note = (): void => quickPolls.recordFullRun(NOW, RUN, inventory, { ...calm, ...found });
+  note();
+  return { clock, quickPolls, service, note, folder };
+}
+
+test('the result of the last run stays valid for up to a minute while all checks pass', async (t) => {
+  const { clock, quickPolls } = ran(t);
+  await clock.advance(50 * SECOND);
+  assert.equal(await quickPolls.pollIfHealthy(), RUN);
+  // The next poll would come too late.
+  await clock.advance(1);
+  assert.equal(await quickPolls.pollIfHealthy(), null);
+});
+
+test('the time of the last poll advances only with polls that pass', async (t) => {
+  const { clock, quickPolls, service, folder } = ran(t);
+  assert.equal(lastPollAt(folder, NOW), NOW);
+  await clock.advance(40 * SECOND);
+  await quickPolls.pollIfHealthy();
+  assert.equal(lastPollAt(folder, NOW), NOW + 40 * SECOND);
+  service.answers = false;
+  await clock.advance(10 * SECOND);
+  await quickPolls.pollIfHealthy();
+  assert.equal(lastPollAt(folder, NOW), NOW + 40 * SECOND);
+  // The file belongs to a directory that was copied since, or to an older run.
+  assert.equal(lastPollAt(folder, NOW - 30 * SECOND), NOW - 30 * SECOND);
+  assert.equal(lastPollAt(folder, NOW + 50 * SECOND), NOW + 50 * SECOND);
+});
+
+test('a failed check triggers a full run', async (t) => {
+  const { clock, quickPolls, service } = ran(t);
+  service.answers = false;
+  await clock.advance(10 * SECOND);
+  assert.equal(await quickPolls.pollIfHealthy(), null);
+});
+
+test('a run with an operation, a finding or a problem is followed by another full run', async (t) => {
+  const outcome = { status: 'done', text: '' } as const;
+  for (const found of [
+    { outcomes: [{ operation: 'op-1', kind: 'restart', container: 'dns', outcome }] },
+    { findings: [{ container: 'dns', text: 'two of them', act: null }] },
+    { problems: [{ kind: 'sight', text: 'cluster home: pve3 does not answer' }] },
+  ] as const)
+    assert.equal(await ran(t, found).quickPolls.pollIfHealthy(), null);
+});

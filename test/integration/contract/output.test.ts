@@ -1,0 +1,152 @@
+/**
+ * Tests that programs keep finding what they read: the keys of every `--json` output, of stored plans and of webhook bodies,
+ * and the variables of hooks. `RECORD=1 npm test -- contract/output` adds new keys to the list; none is ever taken out.
+ */
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { userInfo } from 'node:os';
+import { join, resolve } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import * as z from 'zod';
+import { COMMANDS } from '../../../scripts/commands.ts';
+import { inProcess, openInside } from '../../e2e/in-process.ts';
+import { inWorker, serve, Workers } from '../../scenarios/harness/workers.ts';
+import { keyPaths, keysOfScenario } from './output/record.ts';
+
+const KEYS = join('test', 'integration', 'contract', 'output', 'keys.txt');
+
+/** `demo` has no `--json`, and `completion` prints its script with it, too. */
+const WITHOUT_JSON = new Set(['demo', 'completion']);
+
+/** Together they show the optional keys, too. */
+const SCENARIOS = [
+  'ack-then-node-dies',
+  'all-nodes-dead',
+  'backup-damaged',
+  'backup-prune',
+  'backup-unverified',
+  'bind-mount',
+  'cleanup',
+  'confirm-off',
+  'default-alert',
+  'drill-answers',
+  'failback',
+  'failback-drops-settings',
+  'failover-several',
+  'fence-by-hand',
+  'ha-managed',
+  'hook-stops-it',
+  'inventory-broken',
+  'maintenance-of-a-node',
+  'needs',
+  'network-card-replaced',
+  'on-battery',
+  'orphan-told',
+  'other-cluster-and-back',
+  'outdated-qdevice-recovery',
+  'pause-in-flight',
+  'pbs-away',
+  'plan-by-hand',
+  'rehearse',
+  'removed-after-failover',
+  'report',
+  'restore-damaged',
+  'same-vmid-and-back',
+  'standby',
+  'standby-refresh',
+  'standby-stays-in-pool',
+  'standby-tested',
+  'stopped-by-hand',
+  'thin-pool-nearly-full',
+  'two-nodes',
+  'vm-agent',
+  'vm-failback',
+  'vm-node-dies',
+  'vm-only-runs',
+  'vm-paused',
+  'vm-standby',
+];
+
+const INIT = `init --endpoint https://10.0.0.11:8006 --token env:PROXWARDEN_TOKEN --fingerprint ${'AB:'.repeat(31)}AB --skip-ports --output FOLDER/new`;
+
+/** Command lines that no scenario has. They are played in the world of `node-dies`. */
+const OTHER_STEPS = [
+  'cron',
+  `run ${INIT} --dry-run`,
+  `run ${INIT}`,
+  'run init --print',
+  'run init --rights --print',
+  'run init --boot-hold --print',
+  'run init --auto --yes',
+  'run validate --against FOLDER/other',
+  'run audit --with FOLDER/other',
+  'run notify test',
+  'run check-and-failover --dry-run --explain',
+  'run backup web',
+  'run backup protect web --volid BACKUP(101,1)',
+  'run backup unprotect web --volid BACKUP(101,1)',
+  'run restore web --to pve3 --vmid 900',
+  'run failback web',
+  'run failback web db',
+  'run failover web db --planned --dry-run',
+  'run failover web db --planned --yes',
+  'run history --operation OPERATION',
+  'run drift',
+  'run failback web db --yes',
+  'run pause --for 1h --reason upgrade',
+  'run status',
+  'run report',
+  'run unpause',
+  'run maintenance web --for 1h --reason upgrade',
+  'run status',
+  'run report',
+  'run maintenance end web',
+  'runner cut',
+  'cron 3',
+  'run notify test',
+];
+
+/** The commands that need real sockets or programs. */
+async function keysOfRealRuns(t: TestContext): Promise<string[]> {
+  const stage = await openInside(t);
+  const dir = ['--cron', '--dir', stage.folder, '--json'];
+  const folders = ['--inventory', resolve('inventory/example'), '--state', stage.state];
+  const outputs = {
+    lab: await inProcess(['lab', 'status', '--inventory', stage.dir, '--json']),
+    install: await inProcess(['install', ...dir, ...folders, '--user', userInfo().username]),
+    uninstall: await inProcess(['uninstall', ...dir]),
+  };
+  return Object.entries(outputs).flatMap(([name, { stdout, stderr }]) => {
+    assert.notEqual(stdout, '', stderr);
+    return [...keyPaths(JSON.parse(stdout), `${name} `)];
+  });
+}
+
+if (inWorker)
+  serve(async (name) =>
+    JSON.stringify(await (name === '' ? keysOfScenario('node-dies', OTHER_STEPS) : keysOfScenario(name))),
+  );
+else
+  test('no key of a JSON output, a plan or a webhook, and no variable of a hook, is renamed or dropped', async (t) => {
+    const workers = new Workers(import.meta.url);
+    t.after(() => workers.close());
+    const play = async (name: string): Promise<string[]> =>
+      z.array(z.string()).parse(JSON.parse(await workers.run(name)));
+    const lists = await Promise.all([...['', ...SCENARIOS].map(play), keysOfRealRuns(t)]);
+    const found = new Set(lists.flat());
+
+    const recorded = readFileSync(KEYS, 'utf8').split('\n').filter(Boolean);
+    if ((process.env['RECORD'] ?? '') !== '')
+      writeFileSync(KEYS, `${[...new Set([...recorded, ...found])].toSorted().join('\n')}\n`);
+    assert.deepEqual(
+      recorded.filter((key) => !found.has(key)),
+      [],
+      'programs of users read these',
+    );
+    const sources = new Set([...found].map((key) => key.split(' ')[0]));
+    assert.deepEqual(
+      Object.keys(COMMANDS).filter((name) => !WITHOUT_JSON.has(name) && !sources.has(name)),
+      [],
+      'these commands printed no JSON: add a scenario or a step that runs them',
+    );
+  });

@@ -1,0 +1,48 @@
+/** Tests that predictions add up the memory and the restore times of all guests of a failed node. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { visit, type Patient } from './clinic.ts';
+import { crowded } from './crowd.ts';
+import { unplugged } from './plants.ts';
+import { restored } from '../../unit/decide/times/journals.ts';
+
+async function fates(plant: (patient: Patient) => void): Promise<Record<string, string>> {
+  const { diagnosis } = await visit(plant);
+  return Object.fromEntries(
+    diagnosis.consequences
+      .filter(({ event, node }) => event === 'node-dies' && node === 'pve1')
+      .map(({ container, outcome, back }) => [
+        container,
+        back === undefined ? outcome : `${outcome}, ${Math.round(back.ms / 60_000)} min`,
+      ]),
+  );
+}
+
+test('a node with memory for two guests takes two, in automatic and in manual failovers', async () => {
+  const wanted = (outcome: string): Record<string, string> => ({
+    ct1: outcome,
+    ct4: outcome,
+    ct5: 'blocked',
+    ct6: 'blocked',
+  });
+  assert.deepEqual(await fates((p) => crowded(p, 2)), wanted('automatic'));
+  const byHand = (p: Patient): void => {
+    crowded(p, 2);
+    p.files['home.yaml'] = unplugged(p.files['home.yaml'] ?? '');
+  };
+  assert.deepEqual(await fates(byHand), wanted('by-hand'));
+});
+
+test('predicts downtimes from measured restores, which run one after the other', async () => {
+  const found = await fates((p) => {
+    crowded(p, 9);
+    // A restore from a slow NAS.
+    p.journals.push(restored('other', 0.5));
+  });
+  assert.deepEqual(found, {
+    ct1: 'automatic, 5 min',
+    ct4: 'automatic, 7 min',
+    ct5: 'automatic, 9 min',
+    ct6: 'automatic, 11 min',
+  });
+});

@@ -1,0 +1,26 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { earlyWarnings } from '../../../lib/features/doctor/decide/early-warnings.ts';
+import type { DoctorFinding } from '../../../lib/features/doctor/decide/facts.ts';
+
+const certificate = (name: string): DoctorFinding => ({
+  id: 'tls-expires',
+  level: 'warn',
+  cluster: 'home',
+  kind: 'endpoint',
+  name,
+  text: 'its certificate expires in 9 d',
+  fix: 'on that node:',
+  commands: ['pvecm updatecerts --force'],
+});
+
+test('an early warning names its subject and the command, and groups certificates that expire together', () => {
+  const findings = [certificate('pve1'), certificate('pve2')];
+  assert.deepEqual(earlyWarnings({ guests: {} }, { containers: {} }, { consequences: [], findings }), [
+    {
+      key: 'tls-expires home',
+      title: 'pve1 and pve2: its certificate expires in 9 d',
+      text: 'on that node: `pvecm updatecerts --force`',
+    },
+  ]);
+});

@@ -1,0 +1,97 @@
+/** Injects no fault, each fault alone, and all faults together. Doctor must report exactly those faults. */
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { BOOT_RISKS } from '../../../lib/features/doctor/decide/cluster/boot-hold.ts';
+import { FINDINGS, type FindingId } from '../../../lib/features/doctor/decide/facts.ts';
+import { doctorReport } from '../../../lib/features/doctor/tell/doctor.ts';
+import { visit, type Visit } from './clinic.ts';
+import { FAULTS } from './faults.ts';
+import { small, withHoldOn } from './plants.ts';
+import { WORLDS } from './worlds.ts';
+import { BOOT_PRICES } from '../../../lib/features/doctor/decide/cluster/mutual-boot.ts';
+
+/** The ids of warnings and failures, without notes. */
+function found({ diagnosis }: Visit): FindingId[] {
+  return [...new Set(diagnosis.findings.filter((f) => f.level !== 'note').map((f) => f.id))].toSorted();
+}
+
+/** Findings, notes included. The risks at boot, which almost every cluster has, are tested in boot-hold.test.ts. */
+function all({ diagnosis }: Visit): FindingId[] {
+  return [...new Set(diagnosis.findings.map((f) => f.id))]
+    .filter((id) => !BOOT_RISKS.includes(id))
+    .toSorted();
+}
+
+test('doctor finds nothing and writes nothing in a healthy lab', async () => {
+  const { diagnosis, writes, facts } = await visit(
+    withHoldOn('pve1', 'pve2', 'pve3', 'pve4', 'pve5', 'pve6', 'pve7'),
+  );
+  assert.deepEqual(diagnosis.findings, [], doctorReport(diagnosis, 120, facts.at));
+  assert.equal(
+    diagnosis.lines.every((line) => line.level === 'ok'),
+    true,
+  );
+  assert.deepEqual(writes, []);
+});
+
+describe('doctor reports a single fault, and nothing else', () => {
+  for (const [id, plant, ...also] of FAULTS)
+    test(id, async () => {
+      const seen = await visit(plant);
+      assert.deepEqual(
+        found(seen),
+        [id, ...also].toSorted(),
+        doctorReport(seen.diagnosis, 120, seen.facts.at),
+      );
+      assert.deepEqual(seen.writes, []);
+      for (const finding of seen.diagnosis.findings)
+        assert.ok(finding.text.length > 10 && finding.id in FINDINGS);
+    });
+});
+
+describe('doctor reports notes, and faults that need a separate setup', () => {
+  for (const [id, plant, ...also] of WORLDS)
+    test(id, async () => {
+      const seen = await visit(plant);
+      assert.deepEqual(all(seen), [id, ...also].toSorted(), doctorReport(seen.diagnosis, 120, seen.facts.at));
+    });
+
+  test('two nodes with a QDevice have no findings', async () => {
+    const seen = await visit((patient) => small(patient, { host: '10.0.0.9' }));
+    assert.deepEqual(all(seen), [], doctorReport(seen.diagnosis, 120, seen.facts.at));
+  });
+
+  test('every finding has a test', () => {
+    const tested = new Set<string>([
+      ...BOOT_RISKS,
+      // These need two instances: see the scenarios mutual-boot-phone and mutual-commands.
+      ...BOOT_PRICES,
+      'instance-none',
+      'instance-silent',
+      'inventory-differs',
+      ...[...FAULTS, ...WORLDS].flatMap(([id, , ...also]) => [id, ...also]),
+    ]);
+    assert.deepEqual(
+      Object.keys(FINDINGS).filter((id) => !tested.has(id)),
+      [],
+    );
+  });
+});
+
+test(`doctor reports all ${FAULTS.length} faults together, and nothing else`, async () => {
+  const seen = await visit((patient) => {
+    for (const [, plant] of FAULTS) plant(patient);
+  });
+  const expected = new Set(FAULTS.flatMap(([id, , ...also]) => [id, ...also]));
+  const report = doctorReport(seen.diagnosis, 120, seen.facts.at);
+  assert.deepEqual(
+    [...expected].filter((id) => !found(seen).includes(id)),
+    [],
+    report,
+  );
+  assert.deepEqual(
+    found(seen).filter((id) => !expected.has(id)),
+    [],
+    report,
+  );
+});

@@ -1,0 +1,117 @@
+/** Tests the end of the trial week: one notification, and the command that enables automatic failover. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { enableAutoFailover } from '../../../lib/features/setup/cli/init/enable-auto.ts';
+import { reportTrialWeek } from '../../../lib/features/doctor/cli/trial-week.ts';
+import { InputError } from '../../../lib/util/errors.ts';
+import { loadInventory } from '../../../lib/inventory/load.ts';
+import { withAutoEnabled } from '../../../lib/inventory/edit-auto.ts';
+import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
+import type { DrillResult } from '../../../lib/model/copies/drill.ts';
+import type { Event } from '../../../lib/model/events.ts';
+import { recordDrillResult } from '../../../lib/state/drill-results.ts';
+import { appendEvents } from '../../../lib/state/events.ts';
+import { openState } from '../../../lib/state/store.ts';
+import { tempFolder } from '../observe/probe-helpers.ts';
+import { setting } from '../cli/init-person.ts';
+
+const DAY_MS = 86_400_000;
+const PASSED: DrillResult = {
+  operation: 'op',
+  at: 1,
+  failure: null,
+  level: 'starts',
+  cluster: 'home',
+  node: 'pve2',
+  volid: 'nas:x',
+  backupAt: 0,
+  restoreMs: 1,
+  startMs: 1,
+  answerMs: null,
+  without: [],
+  unasked: [],
+};
+const YAML = `cluster: home
+api: { endpoints: ["https://10.0.0.1"], token: env:TOKEN }
+defaults:
+  backup: { storage: nas }
+  failover: { auto: false, restoreStorage: local }
+containers:
+  # The first one.
+  web:
+    vmid: 101 # keep
+    nodes: [pve2]
+    checks: [{ tcp: "10.0.0.101:80" }]
+  db: { vmid: 102, nodes: [pve2], failover: { cooldown: 1h }, checks: [{ tcp: "10.0.0.102:80" }] }
+  own:
+    vmid: 103
+    nodes: [pve2]
+    failover:
+      auto: false
+    checks: [{ tcp: "10.0.0.103:80" }]
+`;
+
+test('adds auto: true to an entry, and changes nothing else in the file', () => {
+  const web = withAutoEnabled(YAML, 'web') ?? '';
+  assert.equal(web.replace('    failover: { auto: true }\n', ''), YAML);
+  const db = withAutoEnabled(YAML, 'db') ?? '';
+  assert.equal(db.replace('auto: true, ', ''), YAML);
+  const windows = YAML.replace('containers:', 'guests:').replaceAll('\n', '\r\n');
+  assert.equal(withAutoEnabled(windows, 'web')?.replace('    failover: { auto: true }\r\n', ''), windows);
+  assert.equal(withAutoEnabled(YAML, 'own'), null);
+  assert.equal(withAutoEnabled(YAML, 'nobody'), null);
+});
+
+test('notifies once after a week, and init --auto enables only guests that passed a test restore', async (t) => {
+  const folder = tempFolder(t);
+  const dir = join(folder, 'inventory');
+  mkdirSync(dir);
+  writeFileSync(join(dir, 'home.yaml'), YAML);
+  const context = setting(dir, {});
+  const { stateDir } = context;
+  const clock = new VirtualClock(1_800_000_000_000);
+  const state = openState(stateDir, { clock });
+  const inventory = loadInventory(dir, { env: {} });
+  const told: Event[] = [];
+  const reporter = { report: (event: Event) => void told.push(event), end: () => Promise.resolve() };
+  const look = async (): Promise<void> => {
+    await reportTrialWeek({ inventory, state, reporter, runtime: { clock } }, state.read());
+  };
+  await state.update(() => undefined);
+  await assert.rejects(enableAutoFailover(inventory, context), (error) => {
+    assert.ok(
+      error instanceof InputError && /web, db and own have not passed a test restore/.test(error.message),
+    );
+    return true;
+  });
+  const began = clock.now();
+  for (let day = 0; day < 10; day += 1) {
+    await look();
+    if (day === 3) {
+      const since = began + 2 * DAY_MS;
+      const outage = { kind: 'availability', container: 'web', text: 'web is up again', since };
+      appendEvents(state.local, [{ ...outage, at: since, until: since + 600_000 }]);
+      for (const name of ['web', 'own']) recordDrillResult(stateDir, clock, name, PASSED);
+    }
+    await clock.run(clock.sleep(DAY_MS));
+  }
+  assert.deepEqual(
+    told.map((event) => (event.kind === 'note' ? `${event.title ?? ''}: ${event.text}` : event.kind)),
+    [
+      'ProxWarden has monitored your guests for a week: 1 outage: web for 10 min (would have been restarted or failed over). Run `proxwarden init --auto` to enable automatic failover for the guests that passed a test restore: web.',
+    ],
+  );
+  for (const words of [
+    ['init', '--quiet'],
+    ['add', '.'],
+  ])
+    assert.equal(spawnSync('git', words, { cwd: dir }).status, 0);
+  assert.match(
+    await enableAutoFailover(inventory, context),
+    /^enabled automatic failover for web\nautomatic failover is still off for db and own;[^]*\n\+ {4}failover: \{ auto: true \}\n/,
+  );
+  assert.equal(readFileSync(join(dir, 'home.yaml'), 'utf8'), withAutoEnabled(YAML, 'web'));
+});

@@ -1,0 +1,45 @@
+/** Tests what `init` finds out about a cluster that is not in an inventory yet. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { surveyCluster, type SurveyDeps } from '../../../lib/features/setup/observe/survey.ts';
+import { ActBench } from '../act/bench.ts';
+import { detailOf, guestOf, probeOf } from '../../unit/decide/parts.ts';
+
+test('does not propose a guest as a canary', async (t) => {
+  const bench = new ActBench(t);
+  const { api } = bench;
+  const deps: SurveyDeps = {
+    api: {
+      ...api,
+      inspect: { ...api.inspect, qdevice: () => Promise.resolve(null) },
+      resources: async (options) => ({
+        ...(await api.resources(options)),
+        guests: [guestOf('pve1', 101), guestOf('pve1', 102)],
+      }),
+      survey: {
+        ...api.survey,
+        config: (node, { vmid }) =>
+          Promise.resolve({
+            facts: { ...detailOf(node, vmid), bridges: ['vmbr0'], storages: [] },
+            networks: [
+              { addresses: [`10.0.0.${vmid}`], gateways: ['10.0.0.1', '10.0.0.102'], dynamic: false },
+            ],
+          }),
+        storageServers: () =>
+          Promise.resolve([
+            { storage: 'nas', type: 'nfs', server: '10.0.0.101' },
+            { storage: 'nas', type: 'nfs', server: '10.0.0.9' },
+          ]),
+      },
+    },
+    runtime: { probe: (spec) => Promise.resolve(probeOf('ok', spec.label)) },
+    signal: new AbortController().signal,
+    ports: null,
+    progress: () => undefined,
+  };
+  const { canaries } = await bench.run(surveyCluster({ cluster: 'home', quorate: true, nodes: [] }, deps));
+  assert.deepEqual(
+    canaries.map(({ canary }) => canary),
+    ['ping:10.0.0.1', 'tcp:10.0.0.9:2049'],
+  );
+});

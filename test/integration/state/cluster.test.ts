@@ -1,0 +1,368 @@
+/** Tests the state on a simulated pmxcfs that behaves as measured (test/scenarios/harness/cluster-fs.ts). */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmdirSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { join } from 'node:path';
+import { before, describe, test } from 'node:test';
+import { gunzipSync } from 'node:zlib';
+import { LockedError, ReadOnlyStateError } from '../../../lib/util/errors.ts';
+import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
+import { lockAt } from '../../../lib/state/lock/cluster-lock.ts';
+import { appendEvents, readEvents } from '../../../lib/state/events.ts';
+import { emptyGuestState } from '../../../lib/model/state/empty-state.ts';
+import { openOperations, type OperationStore } from '../../../lib/state/operations.ts';
+import { openState, type StateStore } from '../../../lib/state/store.ts';
+import { CLUSTER_MOUNT, ClusterFs, mountLine, type Membership } from '../../scenarios/harness/cluster-fs.ts';
+import { watchFiles } from '../../scenarios/harness/files.ts';
+import { Runner, runners } from '../../scenarios/harness/runner.ts';
+import { count } from '../contract/count.ts';
+import { bundleWorker, scratch, startChild } from './children.ts';
+import { draftOperation } from './fixtures.ts';
+
+const root = scratch();
+watchFiles();
+const DIR = '/etc/pve/proxwarden';
+const ID = 'op-20260101T000000-000001';
+const NODES = ['pve1', 'pve2', 'pve3'];
+
+/** Three nodes; `online` are those that corosync connects. */
+class Cluster implements Membership {
+  readonly online = new Set(NODES);
+  readonly clock = new VirtualClock();
+  readonly folder = mkdtempSync(join(root, 'cluster-'));
+  readonly fs = new ClusterFs(this.folder, this);
+  #pids = 100;
+
+  constructor() {
+    writeFileSync(join(this.folder, 'mounts'), `${mountLine('/', 'ext4')}${CLUSTER_MOUNT}`);
+  }
+
+  clusterWrite(node: string) {
+    return { heldUntil: null, quorate: this.clusterView(node).quorate };
+  }
+
+  clusterView(node: string) {
+    const online = this.online.has(node) ? new Set(this.online) : new Set([node]);
+    return { online, quorate: online.size > NODES.length / 2 };
+  }
+
+  status() {
+    const nodes = NODES.map((name) => ({
+      name,
+      power: 'on' as const,
+      network: 'up' as const,
+      api: true,
+      hung: false,
+      quorate: this.clusterView(name).quorate,
+    }));
+    return { qdevice: null, nodes, containers: [], backups: [], violations: [] };
+  }
+
+  lose(node: string): void {
+    this.online.delete(node);
+    this.fs.settle();
+  }
+
+  /** A new process on a node. */
+  runner(node: string): Runner {
+    this.#pids += 1;
+    return new Runner({
+      name: node,
+      pid: this.#pids,
+      clock: this.clock,
+      machine: { node, fs: this.fs },
+      mounts: join(this.folder, 'mounts'),
+    });
+  }
+
+  on<T>(node: string, work: () => T): T {
+    return runners.run(this.runner(node), work);
+  }
+
+  state(dir = DIR): StateStore {
+    return openState(dir, { clock: this.clock });
+  }
+
+  /** The journals, as a process on a node sees them. */
+  operations(node: string): OperationStore & { as<T>(work: (store: OperationStore) => T): T } {
+    const runner = this.runner(node);
+    const store = runners.run(runner, () => {
+      this.state();
+      return openOperations(DIR, {
+        clock: this.clock,
+        self: { host: node, pid: runner.pid, started: null },
+        liveness: (owner) => (owner.host === node ? 'dead' : 'unknown'),
+      });
+    });
+    return { ...store, as: (work) => runners.run(runner, () => work(store)) };
+  }
+}
+
+describe('a state directory on pmxcfs', () => {
+  test('is the same on all nodes, and keeps node-specific files on the local disk', async () => {
+    const cluster = new Cluster();
+    await cluster.on('pve1', async () => {
+      const state = cluster.state();
+      await state.update((s) => void (s.lastRunAt = 5));
+      appendEvents(state.local, [{ at: 1, kind: 'note', container: null, text: 'of pve1' }]);
+      assert.equal(state.local, '/var/lib/proxwarden');
+      assert.equal(readEvents(state.local).events.length, 1);
+    });
+    cluster.on('pve2', () => {
+      assert.equal(cluster.state().read().lastRunAt, 5);
+      assert.equal(readEvents(cluster.state().local).events.length, 0);
+    });
+    const shared = join(cluster.folder, 'pve');
+    assert.deepEqual(readdirSync(join(shared, 'proxwarden')), ['state.json.gz']);
+    assert.deepEqual(readdirSync(join(shared, 'priv', 'lock')), []);
+    assert.match(
+      gunzipSync(readFileSync(join(shared, 'proxwarden', 'state.json.gz'))).toString(),
+      /"lastRunAt":5/,
+    );
+  });
+
+  test('is read-only on a node without quorum, while the other nodes continue', async () => {
+    const cluster = new Cluster();
+    await cluster.on('pve1', () => cluster.state().update((s) => void (s.lastRunAt = 5)));
+    cluster.lose('pve3');
+    await cluster.on('pve1', () => cluster.state().update((s) => void (s.lastRunAt = 6)));
+    await cluster.on('pve3', async () => {
+      const state = cluster.state();
+      assert.equal(state.read().lastRunAt, 5);
+      assert.throws(() => state.assertWritable(), ReadOnlyStateError);
+      await assert.rejects(
+        state.update(() => undefined),
+        { name: 'ReadOnlyStateError', exitCode: 5, message: /this node has no quorum.*nothing was changed/ },
+      );
+    });
+    cluster.online.add('pve3');
+    cluster.fs.settle();
+    cluster.on('pve3', () => {
+      cluster.state().assertWritable();
+      assert.equal(cluster.state().read().lastRunAt, 6);
+    });
+  });
+
+  test('requires root, a dedicated directory and a mounted pmxcfs', () => {
+    const cluster = new Cluster();
+    cluster.on('pve1', () => {
+      for (const dir of ['/etc/pve/nodes/pve1/state', '/etc/pve', '/etc/pve/proxwarden-2'])
+        assert.throws(() => cluster.state(dir), {
+          name: 'InputError',
+          message: /among Proxmox VE's own files/,
+        });
+      writeFileSync(join(cluster.folder, 'mounts'), mountLine('/', 'ext4'));
+      assert.throws(() => cluster.state(), { name: 'FailedError', message: /not mounted.*pve-cluster/ });
+      const { getuid } = process;
+      process.getuid = () => 1000;
+      try {
+        assert.throws(() => cluster.state(), {
+          name: 'InputError',
+          exitCode: 2,
+          message: /only root can write/,
+        });
+      } finally {
+        Object.assign(process, { getuid });
+      }
+    });
+    assert.ok(!existsSync(join(cluster.folder, 'pve', 'proxwarden')), 'nothing may be created');
+  });
+
+  test('does not ignore a state.json that was copied into it', () => {
+    const cluster = new Cluster();
+    cluster.on('pve1', () => {
+      cluster.state();
+      writeFileSync(join(cluster.folder, 'pve', 'proxwarden', 'state.json'), '{}');
+      assert.throws(() => cluster.state(), {
+        name: 'InputError',
+        message: /run `gzip \/etc\/pve\/proxwarden\/state\.json/,
+      });
+    });
+  });
+
+  test('refuses a corrupt state and leaves it unchanged', async () => {
+    const cluster = new Cluster();
+    await cluster.on('pve1', async () => {
+      const state = cluster.state();
+      writeFileSync(join(cluster.folder, 'pve', 'proxwarden', 'state.json.gz'), 'torn');
+      assert.throws(() => state.read(), /state\.json\.gz is corrupt \(cannot be decompressed\)/);
+      await assert.rejects(
+        state.update(() => undefined),
+        /is corrupt/,
+      );
+    });
+  });
+
+  test('refuses a state larger than 1 MiB, which is far more than 1,000 guests need', async () => {
+    const cluster = new Cluster();
+    await cluster.on('pve1', async () => {
+      const state = cluster.state();
+      await state.update((s) => {
+        for (let n = 0; n < 1_000; n += 1) {
+          s.containers[`container-${n}`] = { ...emptyGuestState(), countedAt: 1_795_380_888_123 + n };
+          s.followed[`container-${n}`] = {
+            vmid: n,
+            checks: [`http://10.0.${n % 250}.1/`],
+            digest: cluster.clock.now() * n,
+          };
+        }
+      });
+      const { size } = fs.statSync(`${DIR}/state.json.gz`);
+      assert.ok(size < 100_000, `${size} bytes`);
+      const store = cluster.operations('pve1');
+      assert.throws(
+        () => store.as((s) => s.create({ ...draftOperation(ID, 'dns'), reason: 'x'.repeat(1_100_000) })),
+        {
+          name: 'StateError',
+          message: /limited to 1 MiB \(nothing was changed\); .*several state directories/,
+        },
+      );
+      assert.deepEqual(readdirSync(join(cluster.folder, 'pve', 'proxwarden', 'operations')), []);
+    });
+  });
+
+  test('rereads a file that is replaced during the read', (t) => {
+    const cluster = new Cluster();
+    cluster.on('pve1', () => {
+      const store = cluster.operations('pve1');
+      const op = store.as((s) => s.create(draftOperation(ID, 'dns')));
+      const path = join(cluster.folder, 'pve', 'proxwarden', 'operations', `${ID}.json`);
+      const text = readFileSync(path, 'utf8');
+      let reads = 0;
+      const { readSync } = fs;
+      t.mock.method(fs, 'readSync', (...args: Parameters<typeof readSync>) => {
+        const bytes = readSync(...args);
+        reads += 1;
+        if (reads === 1) writeFileSync(path, text.replace('three failed', 'four failed'));
+        return bytes;
+      });
+      syncBuiltinESMExports();
+      try {
+        assert.equal(store.as((s) => s.load(op.id)).reason, 'four failed checks');
+      } finally {
+        t.mock.restoreAll();
+        syncBuiltinESMExports();
+      }
+    });
+  });
+});
+
+describe('leases on pmxcfs', () => {
+  test('are verified by a write, because a node without quorum can read stale data', async () => {
+    const cluster = new Cluster();
+    const store = cluster.operations('pve1');
+    const op = store.as((s) => s.create(draftOperation(ID, 'dns')));
+    store.as((s) => s.assertLease(op));
+    cluster.lose('pve1');
+    assert.equal(store.as((s) => s.load(ID)).lease.pid, op.lease.pid, 'the node still reads its own lease');
+    await cluster.clock.advance(3_000);
+    assert.throws(() => store.as((s) => s.assertLease(op)), ReadOnlyStateError);
+    assert.throws(() => store.as((s) => s.save(op)), ReadOnlyStateError);
+  });
+
+  test('are taken over after 1 minute from an offline node, and after 15 minutes from an online node', async () => {
+    const cluster = new Cluster();
+    const owner = cluster.operations('pve1');
+    const other = cluster.operations('pve2');
+    const op = owner.as((s) => s.create(draftOperation(ID, 'dns')));
+    const claimed = (): boolean => other.as((s) => s.claim(s.load(ID)));
+    await cluster.clock.advance(14 * 60_000);
+    assert.equal(claimed(), false, 'online');
+    owner.as((s) => s.save(op));
+    cluster.lose('pve1');
+    await cluster.clock.advance(59_000);
+    assert.equal(claimed(), false, 'its last request may still be in flight');
+    await cluster.clock.advance(2_000);
+    assert.equal(claimed(), true);
+    cluster.online.add('pve1');
+    cluster.fs.settle();
+    assert.throws(() => owner.as((s) => s.assertLease(op)), /taken over by process \d+ on pve2/);
+    await cluster.clock.advance(15 * 60_000 + 1);
+    assert.equal(
+      cluster.operations('pve3').as((s) => s.claim(s.load(ID))),
+      true,
+      'online, but without a heartbeat for a long time',
+    );
+  });
+
+  test('are never taken over by a minority', async () => {
+    const cluster = new Cluster();
+    const owner = cluster.operations('pve1');
+    owner.as((s) => s.create(draftOperation(ID, 'dns')));
+    cluster.lose('pve2');
+    await cluster.clock.advance(3_600_000);
+    const minority = cluster.operations('pve2');
+    assert.throws(() => minority.as((s) => s.claim(s.load(ID))), ReadOnlyStateError);
+    assert.throws(
+      () => minority.as((s) => s.create(draftOperation('op-20260101T000000-000002', 'web'))),
+      ReadOnlyStateError,
+    );
+  });
+});
+
+describe('the lock on pmxcfs', () => {
+  test('an expired holder changes nothing, and does not release the lock of the new holder', () => {
+    const path = join(mkdtempSync(join(root, 'late-')), 'lock');
+    const clock = { at: 1_000_000, now: () => clock.at };
+    const late = lockAt(path, clock, () => undefined).tryAcquire();
+    assert.ok(late.mine);
+    late.assertHeld();
+    clock.at += 59_000;
+    late.assertHeld();
+    clock.at += 2_000;
+    assert.throws(() => late.assertHeld(), { name: 'LockedError', message: /held too long \(61 s\)/ });
+    // pmxcfs expires the lock, and another host takes it.
+    rmdirSync(path);
+    const other = lockAt(path, clock, () => undefined).tryAcquire();
+    assert.ok(other.mine);
+    late.release();
+    assert.ok(existsSync(path));
+    other.assertHeld();
+    other.release();
+    assert.ok(!existsSync(path));
+  });
+
+  test('a holder detects that it lost the lock before the expected expiry', () => {
+    const path = join(mkdtempSync(join(root, 'early-')), 'lock');
+    const clock = { now: () => 1_000_000 };
+    const first = lockAt(path, clock, () => undefined).tryAcquire();
+    assert.ok(first.mine);
+    rmdirSync(path);
+    assert.throws(() => first.assertHeld(), LockedError);
+    mkdirSync(path);
+    utimesSync(path, 5, 5);
+    assert.throws(() => first.assertHeld(), LockedError);
+    first.release();
+    assert.ok(existsSync(path));
+  });
+
+  let worker = '';
+  before(async () => {
+    worker = await bundleWorker(root);
+  });
+
+  test('8 processes that lock with mkdir lose no increment', async (t) => {
+    const dir = mkdtempSync(join(root, 'mkdir-'));
+    writeFileSync(join(dir, 'counter'), '0');
+    const children = Array.from({ length: 8 }, () => startChild(worker, ['mkdir', dir, '40']));
+    const ends = await Promise.all(children.map((c) => c.exited));
+    assert.deepEqual(
+      ends.filter((e) => e.code !== 0),
+      [],
+      children.map((c) => c.stderr()).join(''),
+    );
+    assert.equal(readFileSync(join(dir, 'counter'), 'utf8'), '320');
+    assert.deepEqual(readdirSync(dir), ['counter']);
+    count(t, '320 races of 8 processes for a lock made by mkdir, no increment lost');
+  });
+});

@@ -1,0 +1,86 @@
+/** Tests the messages after a recovery, and that an outage has the same length in every output. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { parse } from 'yaml';
+import { failoverCost } from '../../../lib/decide/times/cost.ts';
+import { readDays } from '../../../lib/state/availability.ts';
+import { readEvents } from '../../../lib/state/events.ts';
+import { openOperations } from '../../../lib/state/operations.ts';
+import { readInventory } from '../../scenarios/harness/inventory.ts';
+import { Stage } from '../../scenarios/harness/stage.ts';
+import { carryOut } from '../../scenarios/harness/steps.ts';
+import { WorldFile } from '../../scenarios/harness/world.ts';
+
+/** Plays the steps in a world with mail, plugs, and a guest whose restore takes five minutes. */
+async function play(t: TestContext, steps: readonly string[]): Promise<Stage> {
+  const read = (name: string): string =>
+    readFileSync(join('test/scenarios/answers-before-its-backup', name), 'utf8');
+  const stage = new Stage(WorldFile.parse(parse(read('world.yaml'))), {
+    inventory: readInventory('test/scenarios/answers-before-its-backup'),
+  });
+  t.after(() => stage.close());
+  for (const step of steps) await carryOut(stage, step);
+  return stage;
+}
+
+/** The outages of web in ms, as the history, the event log and the availability figures have them. */
+function lengths(stage: Stage): Record<'history' | 'events' | 'availability', number[]> {
+  const dir = stage.stateOf('a');
+  const { operations } = openOperations(dir, { clock: stage.clock }).list();
+  return {
+    history: operations.flatMap((op) => failoverCost(op).outageMs ?? []),
+    events: readEvents(dir).events.flatMap(({ since, until }) =>
+      since === undefined || until === undefined ? [] : [until - since],
+    ),
+    availability: readDays(dir, stage.clock.now()).days.map((day) => day.containers['web']?.downMs ?? 0),
+  };
+}
+
+const FAILOVER = ['cron', 'wait 20s', 'kill pve1', 'cron 3', 'expect running web on pve2'];
+
+test('an outage has one length', async (t) => {
+  const { history, events, availability } = lengths(await play(t, [...FAILOVER, 'cron 5']));
+  assert.equal(history.length, 1);
+  assert.deepEqual({ events, availability }, { events: history, availability: history });
+});
+
+test('an outage has one length, even if runs were missed before the failover', async (t) => {
+  const paused = ['cron', 'run pause --reason test', 'wait 20s', 'kill pve1', 'cron 5', 'wait 20m'];
+  const stage = await play(t, [...paused, 'run unpause', 'cron 10', 'expect running web on pve2']);
+  const { history, events } = lengths(stage);
+  assert.equal(history.length, 1);
+  assert.deepEqual(events, history);
+});
+
+test('a planned move is not an outage, even if runs find the guest stopped', async (t) => {
+  const stage = await play(t, [
+    'cron',
+    'run failover web --planned --to pve2 &',
+    'cron 8',
+    'join',
+    'expect running web on pve2',
+    'cron 5',
+  ]);
+  assert.deepEqual(lengths(stage), { history: [], events: [], availability: [0] });
+});
+
+test('the message about a failover states downtime and data loss', async (t) => {
+  await play(t, [
+    ...FAILOVER,
+    String.raw`expect mail /Downtime: \d+ min[^.]*\. Data loss: 4 h[^.]* \(restored from the \d\d:\d\d backup\)/`,
+  ]);
+});
+
+test('the message about a recovered node names failback', async (t) => {
+  await play(t, [
+    ...FAILOVER,
+    'cron 5',
+    'revive pve1',
+    'wait 40s',
+    'cron',
+    String.raw`expect mail /\] Resolved: pve1 is back online\n/`,
+    'expect mail /`proxwarden failback web`/',
+  ]);
+});

@@ -1,0 +1,36 @@
+/** Tests the leftovers of a test restore on a node that never recovers. */
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { parse } from 'yaml';
+import { readInventory } from '../../scenarios/harness/inventory.ts';
+import { Stage } from '../../scenarios/harness/stage.ts';
+import { carryOut } from '../../scenarios/harness/steps.ts';
+import { WorldFile } from '../../scenarios/harness/world.ts';
+
+const FOLDER = 'test/scenarios/drill-cut-off';
+
+test('an interrupted test restore is cancelled if its node has left the cluster', async () => {
+  const world = WorldFile.parse(parse(readFileSync(`${FOLDER}/world.yaml`, 'utf8')));
+  const stage = new Stage(world, { inventory: readInventory(FOLDER) });
+  const does = async (...steps: readonly string[]): Promise<void> => {
+    for (const step of steps) {
+      await carryOut(stage, step);
+      await stage.run(stage.settled());
+    }
+  };
+  try {
+    await does('cron', 'doom 1 calls', 'run drill web');
+    const drills = join(stage.stateOf('a'), 'drills');
+    const [name = ''] = readdirSync(drills);
+    const read = (): string => readFileSync(join(drills, name), 'utf8');
+    // The lab's clusters lose no node for good, so this test was on a node that never existed.
+    assert.match(read(), /"pve2"/);
+    writeFileSync(join(drills, name), read().replaceAll('"pve2"', '"pve9"'));
+    await does('cron');
+    assert.match(read(), /"status": "cancelled"/);
+  } finally {
+    stage.close();
+  }
+});

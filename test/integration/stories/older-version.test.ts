@@ -1,0 +1,38 @@
+/** Tests the parts of the state that an older version drops when it shares the state. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { parse } from 'yaml';
+import { readInventory } from '../../scenarios/harness/inventory.ts';
+import { Stage } from '../../scenarios/harness/stage.ts';
+import { carryOut } from '../../scenarios/harness/steps.ts';
+import { WorldFile } from '../../scenarios/harness/world.ts';
+
+const FOLDER = 'test/scenarios/good-backup-by-hand';
+
+test('a backup from before an outage does not stay protected when an older version has written the state', async () => {
+  const world = WorldFile.parse(parse(readFileSync(`${FOLDER}/world.yaml`, 'utf8')));
+  const stage = new Stage(world, { inventory: readInventory(FOLDER) });
+  const does = async (...steps: readonly string[]): Promise<void> => {
+    for (const step of steps) {
+      await carryOut(stage, step);
+      await stage.run(stage.settled());
+    }
+  };
+  try {
+    await does('cron 2', 'break web', 'cron 3', 'expect 1 backups kept');
+    const file = join(stage.stateOf('a'), 'state.json');
+    const without = (key: string, value: unknown): unknown => (key === 'kept' ? undefined : value);
+    writeFileSync(file, JSON.stringify(JSON.parse(readFileSync(file, 'utf8'), without)));
+    await does(
+      'fix web',
+      'cron',
+      'run ack web',
+      'cron',
+      'expect 0 backups kept',
+      'expect 0 protected backups',
+    );
+  } finally {
+    stage.close();
+  }
+});

@@ -1,0 +1,219 @@
+/**
+ * Kills the runner of a rehearsal between any two of its steps. Once the node has power, the next runs restart every guest that
+ * was running before, and remove all leftovers of the rehearsal.
+ */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { parse } from 'yaml';
+import { isDrillVmid } from '../../../lib/model/copies/drill.ts';
+import { openOperations } from '../../../lib/state/operations.ts';
+import { count } from '../contract/count.ts';
+import { guards } from '../../faults/end.ts';
+import { readInventory } from '../../scenarios/harness/inventory.ts';
+import { Stage } from '../../scenarios/harness/stage.ts';
+import { carryOut } from '../../scenarios/harness/steps.ts';
+import { WorldFile } from '../../scenarios/harness/world.ts';
+
+const FOLDER = 'test/scenarios/rehearse';
+/** Stories of a rehearsal, and the guests that run before and after it. */
+const STORIES = {
+  rehearse: ['101@pve1', '102@pve2', '200@pve1'],
+  'vm-rehearse-own-machine': ['201@pve1', '202@pve2'],
+};
+/** Takes every n-th write of its journals and states; `npm run soak` takes each. */
+const EVERY = process.env['SOAK'] === undefined ? 12 : 1;
+
+interface Death {
+  readonly story?: keyof typeof STORIES;
+  readonly writesLeft?: number | undefined;
+  readonly callsLeft?: number;
+  /** The runner dies when this call has been carried out. */
+  readonly killedBy?: RegExp;
+  /** The speed of backups and restores. */
+  readonly throughputMiB?: number;
+  readonly afterwards: readonly string[];
+}
+
+/** Plays a rehearsal that is killed at some point, and the runs after it. Returns how many writes it has made. */
+async function play({
+  story = 'rehearse',
+  writesLeft,
+  callsLeft,
+  killedBy,
+  throughputMiB,
+  afterwards,
+}: Death): Promise<number> {
+  const folder = `test/scenarios/${story}`;
+  const given = WorldFile.parse(parse(readFileSync(`${folder}/world.yaml`, 'utf8')));
+  const world = throughputMiB === undefined ? given : { ...given, throughputMiB };
+  const stage = new Stage(world, { inventory: readInventory(folder) });
+  const does = async (...steps: readonly string[]): Promise<void> => {
+    for (const step of steps) {
+      await carryOut(stage, step);
+      await stage.run(stage.settled());
+      stage.check();
+    }
+  };
+  try {
+    await does('cron', 'answer pve1', 'answer Enter');
+    stage.doom = { writesLeft, callsLeft };
+    if (killedBy !== undefined)
+      stage.labs.traps.push({
+        pattern: killedBy,
+        times: 1,
+        when: 'after',
+        spring: () => {
+          stage.lastRunner?.die();
+          return undefined;
+        },
+      });
+    await does('run rehearse pve1');
+    const writes = stage.lastRunner?.writes ?? 0;
+    await does(...afterwards);
+    assert.equal(stage.exit, 0);
+    const running = stage.lab.running().map(({ vmid, node }) => `${vmid}@${node}`);
+    assert.deepEqual(running.toSorted(), STORIES[story]);
+    const { containers, backups } = stage.lab.status();
+    const left = [...containers, ...backups].filter(({ vmid }) => isDrillVmid(vmid));
+    assert.deepEqual(left, [], 'the rehearsal has leftovers');
+    assert.deepEqual(stage.state().maintenance, {});
+    assert.deepEqual(await guards(stage), []);
+    const journals = openOperations(stage.stateOf('a'), { clock: stage.clock, folder: 'rehearsals' });
+    assert.ok(journals.list().operations.every(({ status }) => status !== 'running'));
+    return writes;
+  } catch (error) {
+    const when =
+      killedBy ?? (callsLeft === undefined ? `${writesLeft ?? 'no'} writes` : `${callsLeft} calls`);
+    throw new Error(`killed after ${String(when)}:\n${stage.finish()}`, { cause: error });
+  } finally {
+    stage.close();
+  }
+}
+
+test('all guests run again after a rehearsal is killed', async (t) => {
+  const afterwards = ['wait 1m', 'plug pve1 on', 'wait 2m', 'cron 5'];
+  for (const story of ['rehearse', 'vm-rehearse-own-machine'] as const) {
+    const writes = await play({ story, afterwards });
+    const points = Array.from({ length: writes }, (_, index) => index + 1).filter((n) => n % EVERY === 0);
+    for (const point of points) await play({ story, writesLeft: point, afterwards });
+    count(t, `${points.length} of ${writes} points at which the runner of a rehearsal is killed: ${story}`);
+  }
+});
+
+test('cleans up a killed rehearsal whose restore or backup is still running at the next run', async () => {
+  for (const callsLeft of [1, 4]) await play({ callsLeft, throughputMiB: 1, afterwards: ['cron 5'] });
+});
+
+test('cleans up a rehearsal that is killed while its VM is created or restored, which may leave an empty VM', async () => {
+  const story = 'vm-rehearse-own-machine';
+  await play({ story, killedBy: /POST .*pve1.qemu /, afterwards: ['cron 5'] });
+  const afterwards = ['plug pve1 on', 'wait 1m', 'cron 5'];
+  await play({ story, killedBy: /POST .*pve2.qemu /, throughputMiB: 0.005, afterwards });
+});
+
+test('a root shell or an operator removes the lock after a rehearsal is killed during its backup and quorum is lost', async () => {
+  const killedBy = /POST .*vzdump /;
+  const lost = ['kill pve2', 'wait 40s', 'revive pve2', 'wait 60s', 'cron 2'];
+  await play({ killedBy, throughputMiB: 3, afterwards: lost });
+  const byHand = ['expect said /qm unlock 999990000/', 'unlock 999990000 by hand', 'cron 2'];
+  const afterwards = ['kill pve3', ...lost.slice(0, 2), 'revive pve3', ...lost.slice(2), ...byHand];
+  await play({ story: 'vm-rehearse-own-machine', killedBy, throughputMiB: 0.05, afterwards });
+});
+
+test('a rehearsal does not power off a node during a restore on it', async () => {
+  const world = { ...WorldFile.parse(parse(readFileSync(`${FOLDER}/world.yaml`, 'utf8'))), throughputMiB: 1 };
+  const stage = new Stage(world, { inventory: readInventory(FOLDER) });
+  try {
+    for (const step of [
+      'cron',
+      'answer pve1',
+      'run rehearse pve1 &',
+      'wait 205s',
+      'run restore db --vmid 5000 --to pve1 &',
+      'wait 5m',
+      'join',
+    ]) {
+      await carryOut(stage, step);
+      await stage.run(stage.settled());
+    }
+    const log = stage.finish();
+    assert.match(log, /refusing to power off pve1: CT 5000.* is locked \(create\)/);
+    assert.doesNotMatch(log, /power lost/);
+  } finally {
+    stage.close();
+  }
+});
+
+/** Plays a rehearsal of virtual machines that is refused, and returns its log. */
+async function refused(
+  more: Partial<WorldFile>,
+  edit = (inventory: string): string => inventory,
+  prepare?: (stage: Stage) => unknown,
+): Promise<string> {
+  const folder = 'test/scenarios/vm-rehearse-own-machine';
+  const world = WorldFile.parse(parse(readFileSync(`${folder}/world.yaml`, 'utf8')));
+  const inventory = edit(readInventory(folder));
+  const stage = new Stage({ ...world, ...more }, { inventory });
+  try {
+    prepare?.(stage);
+    for (const step of ['cron', 'answer pve1', 'run rehearse pve1']) await carryOut(stage, step);
+    return stage.finish();
+  } finally {
+    stage.close();
+  }
+}
+
+test('a rehearsal without privileges for test copies shuts nothing down, and names the command that grants them', async () => {
+  const log = await refused({ drills: false });
+  assert.match(log, /has no pool for test restores.*nothing was shut down\n.*`proxwarden init --rights`/);
+  assert.doesNotMatch(log, /lab {3}.*shut down/);
+});
+
+test('a rehearsal whose VM creation is killed shuts nothing down, and names the commands that delete the leftover', async () => {
+  const log = await refused(
+    {},
+    (yaml) => yaml,
+    (stage) =>
+      stage.labs.traps.push({
+        pattern: /POST .*pve1.qemu /,
+        times: 1,
+        when: 'after',
+        spring: () => {
+          stage.lab.killWorker('qmcreate', 999_990_000);
+          return undefined;
+        },
+      }),
+  );
+  assert.match(log, /on pve1, run `qm unlock 999990000 && qm destroy 999990000/);
+  assert.doesNotMatch(log, /lab {3}.*shut down/);
+});
+
+test('a rehearsal is refused if the inventory protects no guest', async () => {
+  const log = await refused({}, (yaml) => yaml.replaceAll('    vmid:', '    mode: observe\n    vmid:'));
+  assert.match(log, /cluster home has no protected guest.*\n.*`mode: protect`/);
+});
+
+test('Ctrl-C restarts a stopped guest at once, even one that was moved before', async () => {
+  const world = WorldFile.parse(parse(readFileSync(`${FOLDER}/world.yaml`, 'utf8')));
+  const stage = new Stage(world, { inventory: readInventory(FOLDER) });
+  try {
+    for (const step of ['cron', 'run failover web --planned --yes', 'cron', 'answer pve2'])
+      await carryOut(stage, step);
+    const shutdown = { pattern: /POST .*1000101.status.shutdown/, times: 1, when: 'after' } as const;
+    stage.labs.traps.push({
+      ...shutdown,
+      spring: () => {
+        stage.later(8_000, () => Promise.resolve(stage.interrupt()));
+        return undefined;
+      },
+    });
+    await carryOut(stage, 'run rehearse pve2');
+    const log = stage.finish();
+    const running = stage.lab.running().map(({ vmid, node }) => `${vmid}@${node}`);
+    assert.deepEqual(running.toSorted(), ['1000101@pve2', '102@pve2', '200@pve1'], log);
+    assert.match(log, /the guests that were shut down are running again/);
+  } finally {
+    stage.close();
+  }
+});

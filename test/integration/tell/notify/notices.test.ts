@@ -1,0 +1,262 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { State } from '../../../../lib/model/state/state.ts';
+import { composeMessage, fillTemplate, messageText } from '../../../../lib/tell/notify/message.ts';
+import { reconcileAlerts, noticeOf, noticeOfGap, type Alert } from '../../../../lib/tell/notify/notices.ts';
+import { EVENTS } from '../events.ts';
+import { about, NOW } from './about.ts';
+import { fc } from '../../../seeded.ts';
+
+const HOUR = 3_600_000;
+const REPEAT = 4 * HOUR;
+
+test('notifies of transitions, and never of single checks or steps', () => {
+  const told = Object.values(EVENTS).flatMap((event) => {
+    const notice = noticeOf(event, NOW);
+    return notice === null
+      ? []
+      : [`${event.kind}: ${notice.topic} ${notice.urgency}: ${notice.title} | ${notice.text}`];
+  });
+  assert.deepEqual(told, [
+    'availability: down warning: dns is down | no answer',
+    'operation-started: failover warning: dns: failover started | move it',
+    'operation-ended: failover urgent: dns: failover FAILED | disk full',
+    'answers: failover info: Resolved: dns is up | it runs on pve2 as CT 1000101. Downtime: 28 s.',
+    'reconciled: returned info: dns: fixed automatically | Done: kept down. No action is required.',
+    'brake: brake info: dns: in maintenance | ',
+  ]);
+});
+
+test('backups and cleanups send no notification', () => {
+  for (const of of ['backup', 'prune', 'restore', 'reconcile', 'cleanup'] as const) {
+    assert.equal(noticeOf({ ...EVENTS['operation-started'], of }, NOW), null);
+    assert.equal(noticeOf({ ...EVENTS['operation-ended'], of }, NOW), null);
+  }
+});
+
+/** Simulates runs a minute apart, each with these alerts. Returns the notifications as `minute title`. */
+function runs(needs: readonly (readonly Alert[])[], unsettled: readonly string[] = []): string[] {
+  let known: State['needs'] = {};
+  return needs.flatMap((list, minute) => {
+    const { ledger, notices } = reconcileAlerts(known, list, {
+      now: NOW + minute * 60_000,
+      repeatMs: REPEAT,
+      unsettled: new Set(unsettled),
+    });
+    known = ledger;
+    return notices.map((notice) => `${minute} ${notice.title}`);
+  });
+}
+
+const blocked: Alert = {
+  key: 'container web',
+  container: 'web',
+  title: 'web requires action',
+  text: 'no backup',
+};
+
+test('an alert is sent at once, repeated on a schedule, and resolved', () => {
+  const day = Array.from({ length: 300 }, (_, minute) => (minute >= 1 && minute < 290 ? [blocked] : []));
+  assert.deepEqual(runs(day), [
+    '1 web requires action',
+    '241 web requires action (for 4 h, since 12:01)',
+    '290 Resolved: web requires no action',
+  ]);
+});
+
+test('without `repeat`, reminders follow after 4, 8, 16, 32 and 56 hours', () => {
+  let known: State['needs'] = {};
+  const told: number[] = [];
+  for (let hour = 0; hour < 72; hour += 1) {
+    const now = NOW + hour * HOUR;
+    // The reason changes, but the alert stays the same.
+    const need = { ...blocked, text: `reason ${hour % 5}` };
+    const { ledger, notices } = reconcileAlerts(known, [need], { now, repeatMs: null, unsettled: new Set() });
+    known = ledger;
+    told.push(...notices.map(() => hour));
+  }
+  assert.deepEqual(told, [0, 4, 8, 16, 32, 56]);
+});
+
+test('reports a gap of days between runs, but not a nightly break or a daily schedule', () => {
+  const gaps = (...hours: number[]) => noticeOfGap(hours.map((hour) => NOW + hour * HOUR));
+  assert.deepEqual(
+    gaps(0, 1, 2, 338).map(({ title, text }) => `${title}: ${text}`),
+    [
+      'ProxWarden is running again after a gap of 14 d: no guest was monitored or protected between 2026-11-22 14:00 and now',
+    ],
+  );
+  assert.deepEqual([gaps(0), gaps(0, 1, 2, 14), gaps(0, 24, 48, 73)].flat(), []);
+});
+
+test('a restarted failure count does not resolve an alert', () => {
+  const day = Array.from({ length: 300 }, (_, minute) => (minute % 60 < 3 ? [] : [blocked]));
+  assert.deepEqual(runs(day, ['web']), [
+    '3 web requires action',
+    '243 web requires action (for 4 h, since 12:03)',
+  ]);
+});
+
+test('a delayed alert is sent only if it lasts, and is not resolved if it was never sent', () => {
+  const patient: Alert = {
+    key: 'net',
+    container: null,
+    title: 'nothing can be seen',
+    text: '',
+    delayMs: 600_000,
+  };
+  assert.deepEqual(runs(Array.from({ length: 9 }, () => [patient])), []);
+  assert.deepEqual(runs(Array.from({ length: 30 }, (_, n) => (n < 9 ? [patient] : []))), []);
+  assert.deepEqual(runs(Array.from({ length: 30 }, () => [patient])), ['10 nothing can be seen']);
+});
+
+test('a non-urgent alert is a warning, and its reminder interval doubles', () => {
+  const DAY = 24 * HOUR;
+  const pause: Alert = {
+    key: 'p',
+    container: null,
+    title: 'paused',
+    text: '',
+    delayMs: DAY,
+    reminderMs: DAY,
+  };
+  let known: State['needs'] = {};
+  const told: string[] = [];
+  for (let day = 0; day < 60; day += 1) {
+    const now = NOW + day * DAY;
+    const { ledger, notices } = reconcileAlerts(known, [pause], {
+      now,
+      repeatMs: REPEAT,
+      unsettled: new Set(),
+    });
+    known = ledger;
+    told.push(...notices.map(({ urgency }) => `${day} ${urgency}`));
+  }
+  assert.deepEqual(told, ['1 warning', '2 warning', '4 warning', '8 warning', '16 warning', '32 warning']);
+});
+
+test('an alert is sent at most once per interval, whatever other alerts and the clock do', () => {
+  const need = fc.record({
+    key: fc.constantFrom('a', 'b', 'c'),
+    container: fc.constantFrom('web', null),
+    title: fc.string(),
+    text: fc.string(),
+    delayMs: fc.constantFrom(0, 600_000),
+  });
+  const steps = fc.array(
+    fc.record({
+      needs: fc.uniqueArray(need, { selector: (n) => n.key }),
+      passes: fc.integer({ min: -HOUR, max: HOUR }),
+    }),
+    { maxLength: 60 },
+  );
+  fc.assert(
+    fc.property(steps, (list) => {
+      let known: State['needs'] = {};
+      let now = NOW;
+      for (const { needs, passes } of list) {
+        now += passes;
+        const { ledger, notices } = reconcileAlerts(known, needs, {
+          now,
+          repeatMs: REPEAT,
+          unsettled: new Set(),
+        });
+        for (const { key, delayMs = 0 } of needs) {
+          const before = Object.hasOwn(known, key) ? known[key] : undefined;
+          const said = notices.some((n) => n.key === `${key} ${now}`);
+          const toldAt = before?.toldAt ?? null;
+          if (toldAt !== null) assert.equal(said, now - Math.min(toldAt, now) >= REPEAT);
+          else assert.equal(said, now - Math.min(before?.since ?? now, now) >= delayMs);
+        }
+        assert.deepEqual(Object.keys(ledger).toSorted(), needs.map((n) => n.key).toSorted());
+        known = ledger;
+      }
+    }),
+  );
+});
+
+test('combines the notifications for several guests of one node, with the advice once', () => {
+  const next = 'make sure that pve1 is off, then run `proxwarden fence confirm pve1`';
+  const needs = (container: string) =>
+    about(`${container} requires action`, {
+      container,
+      at: NOW + 1000,
+      topic: 'needs-person',
+      urgency: 'urgent',
+      text: `nothing proves that ${container} is off`,
+      next,
+    });
+  const gone = { text: 'node pve1 is offline' };
+  const { title, text } = composeMessage([
+    about('web is down', gone),
+    about('dns is down', { ...gone, container: 'dns' }),
+    needs('web'),
+    needs('dns'),
+  ]);
+  assert.equal(title, 'web and dns are down, require action');
+  assert.deepEqual(text.split('\n'), [
+    '12:00 web and dns are down',
+    '  node pve1 is offline',
+    '12:00 web and dns require action',
+    '  web: nothing proves that web is off',
+    '  dns: nothing proves that dns is off',
+    `  → ${next}`,
+  ]);
+});
+
+test('the recovery of a guest replaces the resolution of its alert in the title', () => {
+  const over = about('Resolved: web requires no action', { topic: 'needs-person', urgency: 'info' });
+  assert.equal(
+    composeMessage([about('Resolved: web is up', { topic: 'up' }), over]).title,
+    'Resolved: web is up',
+  );
+  assert.equal(composeMessage([over]).title, over.title);
+});
+
+test('several notices form one message, in order and with the highest urgency', () => {
+  const message = composeMessage([
+    about('web is down', { text: 'no answer' }),
+    about('web: failover FAILED', {
+      at: NOW + 90_000,
+      urgency: 'urgent',
+      topic: 'failover',
+      text: 'disk full',
+    }),
+    about('dns is up again', { at: NOW + 30_000, urgency: 'info', container: 'dns' }),
+  ]);
+  assert.deepEqual(message, {
+    title: 'web is down; dns is up again; web: failover FAILED',
+    text: '12:00 web is down\n  no answer\n12:00 dns is up again\n12:01 web: failover FAILED\n  disk full',
+    topic: 'failover',
+    urgency: 'urgent',
+    containers: ['web', 'dns'],
+    at: NOW + 90_000,
+  });
+  assert.equal(composeMessage([about('web is down')]).text, '');
+  const title = (...titles: string[]) => composeMessage(titles.map((one) => about(one))).title;
+  assert.equal(title('web is down', 'web: failover started'), 'web is down, failover started');
+  assert.equal(title('web is down', 'x'.repeat(80)), 'web is down (and 1 more)');
+});
+
+test('a template is filled, and no text can break out of its JSON', () => {
+  const message = composeMessage([about('web: a "quoted" title', { text: 'back\\slash\nand {{title}}' })]);
+  const filled: unknown = JSON.parse(
+    fillTemplate('{"msg": "{{title}}: {{text}}", "x": "{{unknown}}"}', message),
+  );
+  assert.deepEqual(filled, { msg: 'web: a "quoted" title: back\\slash\nand {{title}}', x: '{{unknown}}' });
+  assert.equal(
+    fillTemplate('{{urgency}}|{{containers}}|{{at}}', message),
+    'warning|web|2026-11-22T12:00:00.000Z',
+  );
+  fc.assert(
+    fc.property(fc.string({ unit: 'binary' }), (text) => {
+      const one = composeMessage([about('web is down', { text })]);
+      assert.deepEqual(JSON.parse(fillTemplate('{"a":"{{text}}"}', one)), { a: text });
+    }),
+  );
+});
+
+test('a long text is cut at a character', () => {
+  const message = composeMessage([about('😀'.repeat(10))]);
+  assert.equal(messageText(message, 5), '😀😀😀😀…');
+});

@@ -1,0 +1,79 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { State } from '../../../../lib/model/state/state.ts';
+import { composeMessage } from '../../../../lib/tell/notify/message.ts';
+import { noticeOf, reconcileAlerts, type Notice } from '../../../../lib/tell/notify/notices.ts';
+import { NOW } from './about.ts';
+
+/** The notices when these alerts have ended. `up`: the healthy guests and online nodes. */
+function resolve(
+  alerts: readonly (readonly [key: string, container: string | null, title: string])[],
+  up: readonly string[],
+): readonly Notice[] {
+  const known: State['needs'] = Object.fromEntries(
+    alerts.map(([key, container, title]) => [key, { since: 0, toldAt: 0, container, title, text: '' }]),
+  );
+  return reconcileAlerts(known, [], { now: NOW, repeatMs: null, unsettled: new Set(), up: new Set(up) })
+    .notices;
+}
+
+test('each alert of release 1eb28490 is resolved at normal priority with what is true now', () => {
+  const notices = resolve(
+    [
+      ['container dns', 'dns', 'dns needs you'],
+      ['stopped-by-hand web', 'web', 'web is stopped by hand'],
+      ['again db', 'db', 'db goes down again and again'],
+      ['sight', null, "ProxWarden can't look after your services"],
+      ['off home/pve1', null, 'node pve1 is off'],
+      ['paused', null, 'nothing is protected'],
+      ['maintenance db', 'db', 'db is in maintenance'],
+      ['maintenance home/pve2', null, 'node home/pve2 is in maintenance'],
+      ['maintenance mode home/pve3', null, 'node pve3 is in maintenance mode'],
+      ['ahead quorum', null, 'dns would not be failed over if its node died now'],
+      ['inventory a 3bbd5a8bcadf', null, 'the inventory is gone'],
+    ],
+    ['dns', 'web', 'db', 'home/pve1'],
+  );
+  assert.deepEqual(new Set(notices.map(({ urgency }) => urgency)), new Set(['info']));
+  assert.deepEqual(
+    notices.map(({ title }) => title),
+    [
+      'Resolved: dns is up',
+      'Resolved: web is up',
+      'Resolved: db is stable',
+      'Resolved: ProxWarden is working normally',
+      'Resolved: pve1 is back online',
+      'Resolved: ProxWarden is no longer paused',
+      'Resolved: db is out of maintenance',
+      'Resolved: node pve2 is out of maintenance',
+      'Resolved: node pve3 is out of maintenance mode',
+      'Resolved: the daily check passes',
+      'Resolved: the inventory is valid',
+    ],
+  );
+  assert.match(notices[4]?.next ?? '', /`proxwarden failback /);
+});
+
+test('a guest or node that was stopped or removed is not called up', () => {
+  assert.deepEqual(
+    resolve(
+      [
+        ['container dns', 'dns', 'dns needs you'],
+        ['off home/pve1', null, 'node pve1 is off'],
+      ],
+      [],
+    ).map(({ title }) => title),
+    ['Resolved: dns requires no action', 'Resolved: node pve1 requires no action'],
+  );
+});
+
+test('guests that recover together share a title, and each has its downtime', () => {
+  const up = (container: string, lastedMs: number): Notice[] => {
+    const event = { kind: 'availability', container, down: false, reason: '', lastedMs } as const;
+    const notice = noticeOf({ ...event, since: NOW - 3_600_000 }, NOW);
+    return notice === null ? [] : [notice];
+  };
+  const { title, text } = composeMessage([...up('dns', 631_000), ...up('web', 65_000)]);
+  assert.equal(title, 'Resolved: dns and web are up');
+  assert.equal(text, 'dns: Downtime: 10 min 31 s (from 11:00).\nweb: Downtime: 1 min 5 s (from 11:00).');
+});

@@ -1,0 +1,170 @@
+/**
+ * Sends SIGTERM in each step that the undisturbed run has journaled. The command ends within a second, and reports the state
+ * of the operation and what resumes it. The next run resumes it and is stopped in the following step, until no step is
+ * left. The end state is that of the undisturbed run. Uses the virtual clock.
+ *
+ * SOAK=1 runs all stories, and also stops each step in a separate story; STEPS_STORY=word runs those with that word.
+ */
+import assert from 'node:assert/strict';
+import { setMaxListeners } from 'node:events';
+import { describe, test } from 'node:test';
+import { main } from '../../../lib/cli/main.ts';
+import type { Operation } from '../../../lib/model/operation.ts';
+import { openOperations } from '../../../lib/state/operations.ts';
+import { COMMANDS } from '../../../scripts/commands.ts';
+import { count } from '../contract/count.ts';
+import { assertSameEnd, hooksUnderWay, onStage, tellWhole, type Told } from '../../faults/staged.ts';
+import { STORIES } from '../../faults/stories.ts';
+import type { Story } from '../../faults/story.ts';
+import { runners } from '../../scenarios/harness/runner.ts';
+import { plain, type Program } from '../../scenarios/harness/programs.ts';
+import { type Stage } from '../../scenarios/harness/stage.ts';
+
+const ALL = process.env['SOAK'] !== undefined;
+const WORD = process.env['STEPS_STORY'];
+
+/** Failovers with both identities, a failback, and manual operations. */
+const USUAL = [
+  'a failover from a failed node, with a fence and hooks',
+  'a failover with the same vmid',
+  'a failback to its own vmid, over the original',
+  'a manual backup',
+  'a manual restore',
+];
+const CHOSEN = STORIES.filter(({ name }) =>
+  WORD === undefined ? ALL || USUAL.includes(name) : name.includes(WORD),
+);
+
+/** A step of an undisturbed run. */
+interface Moment {
+  readonly step: string;
+  /** The time from the start of the step to the signal. */
+  readonly afterMs: number;
+}
+
+interface Stopped {
+  said: string;
+  /** The time from the signal to the end; null: it was not stopped. */
+  tookMs: number | null;
+}
+
+/** The last operation that began at `since` or later. */
+function operationSince(stage: Stage, since: number): Operation | undefined {
+  const { operations, problems } = openOperations(stage.stateOf(stage.who), { clock: stage.clock }).list();
+  assert.deepEqual(problems, []);
+  return operations.findLast(({ createdAt }) => createdAt >= since);
+}
+
+/** Plays the story undisturbed. Returns its result, and its steps, each with the time in its middle. */
+async function undisturbed(story: Story): Promise<{ whole: Told; moments: readonly Moment[] }> {
+  let since = 0;
+  let moments: readonly Moment[] = [];
+  const program: Program = (start) => {
+    since = start.clock.now();
+    return plain(start);
+  };
+  const whole = await tellWhole(story, program, (stage) => {
+    moments = (operationSince(stage, since)?.steps ?? []).map(({ name, startedAt, endedAt }) => ({
+      step: name,
+      afterMs: Math.floor(((endedAt ?? startedAt) - startedAt) / 2),
+    }));
+  });
+  assert.ok(moments.length > 0, 'the operation has no steps');
+  return { whole, moments };
+}
+
+/** Runs the commands in this process, and stops them some time after the journal says that the step has begun. */
+function stoppedIn({ afterMs }: Moment, hasBegun: () => boolean, stopped: Stopped): Program {
+  return async ({ argv, cwd, runtime, io, clock, runner }) => {
+    const controller = new AbortController();
+    setMaxListeners(0, controller.signal);
+    let [isDue, at] = [false, Number.NaN];
+    const stop = (): void => {
+      at = clock.now();
+      controller.abort(new Error('stopped by SIGTERM'));
+    };
+    runner.onWrite = () => {
+      if (isDue || !hasBegun()) return;
+      isDue = true;
+      if (afterMs === 0) stop();
+      else void clock.sleep(afterMs).then(stop);
+    };
+    const hear = (how: 'out' | 'err') => (text: string) => {
+      stopped.said += `${text}\n`;
+      io[how](text);
+    };
+    const heard = { ...io, out: hear('out'), err: hear('err') };
+    const { signal } = controller;
+    const code = await runners.run(runner, () => main(argv, COMMANDS, { runtime, io: heard, signal, cwd }));
+    stopped.tookMs = signal.aborted ? clock.now() - at : null;
+    return code;
+  };
+}
+
+/** Asserts that one line reports the state of the operation, and what resumes it if it is still running. */
+function assertSaid(said: string, { id, status }: Operation): void {
+  const [line, ...others] = said.split('\n').filter((one) => one.startsWith('proxwarden: '));
+  // The last step was over before the signal arrived.
+  if (status === 'done') {
+    assert.deepEqual(
+      [line, ...others],
+      ['proxwarden: interrupted; any operation that had started is recorded in its journal'],
+    );
+    return;
+  }
+  assert.ok(
+    others.length === 0 && line?.startsWith(`proxwarden: ${id} (web) was interrupted`) === true,
+    said,
+  );
+  const next = /^ {2}→ the next `proxwarden check-and-failover` /m;
+  if (status === 'running') assert.match(said, next);
+  else assert.match(line, /; (none of its tasks is running|the \w+ of CT \d+ on \w+ was stopped)$/);
+}
+
+/** Plays the story with a stop in each of these steps; each stop comes when the next run has reached its step. */
+async function stopIn(story: Story, whole: Told, moments: readonly Moment[]): Promise<void> {
+  await onStage(story, async (stage, step) => {
+    for (const text of story.before) await step(text);
+    let since: number | null = null;
+    const again: string[] = [];
+    for (const moment of moments) {
+      const stopped: Stopped = { said: '', tookMs: null };
+      const now = (): Operation | undefined => operationSince(stage, since ?? Number.POSITIVE_INFINITY);
+      const hasBegun = (): boolean => {
+        const last = now()?.steps.at(-1);
+        return last?.name === moment.step && last.status === 'started';
+      };
+      const program = stoppedIn(moment, hasBegun, stopped);
+      stage.program = (start) => {
+        since ??= start.clock.now();
+        return program(start);
+      };
+      await step(moment === moments[0] ? story.cut : 'cron');
+      const op = now();
+      assert.ok(op !== undefined && stopped.tookMs !== null, `the run did not reach ${moment.step}`);
+      assert.equal(stage.exit, 1, moment.step);
+      // Proxmox VE checks once a second whether a task that it stops has ended.
+      assert.ok(stopped.tookMs <= 2_000, `${moment.step}: it ended after ${stopped.tookMs} ms`);
+      assertSaid(stopped.said, op);
+      again.push(...hooksUnderWay(stage));
+    }
+    stage.program = plain;
+    await assertSameEnd(stage, step, { story, whole, begun: true, again });
+    stage.rules.files(stage.folder);
+  });
+}
+
+describe('recovers from SIGTERM in each step of', () => {
+  let stops = 0;
+  for (const story of CHOSEN)
+    test(story.name, async (t) => {
+      const { whole, moments } = await undisturbed(story);
+      const alone = moments.map((moment) => [moment]);
+      // The next run ends an interrupted manual operation, and does not resume it.
+      const ways = story.maybe === true ? alone : ALL ? [moments, ...alone] : [moments];
+      for (const way of ways) await stopIn(story, whole, way);
+      stops += ways.flat().length;
+      t.diagnostic(moments.map((moment) => moment.step).join(', '));
+    });
+  test('summary', (t) => count(t, `${stops} stops by SIGTERM, each in a step of an operation`));
+});

@@ -1,0 +1,54 @@
+/** Tests after which runs it is enough to check only the services for the rest of the minute. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { nextUsefulPollMs, guestsIfAllHealthy } from '../../../../lib/decide/health/next-poll.ts';
+import { NOW } from '../parts.ts';
+import { world, type World } from '../world.ts';
+
+const settled = (): World => world().record('dns', { successes: 2 });
+
+function asked(w: World): string[] | null {
+  const { inventory, observation, state } = w;
+  const found = guestsIfAllHealthy(inventory, { observation, state, decisions: w.decisions() });
+  return found === null ? null : found.map(({ name }) => name);
+}
+
+test('checks only the services when everything is healthy', () => {
+  assert.deepEqual(asked(settled()), ['dns']);
+});
+
+test('does not check a guest that was stopped manually', () => {
+  const stopped = settled()
+    .has({ name: 'web', vmid: 102 })
+    .answers('web', 'silent')
+    .record('web', { stoppedByHand: 'stopped by anna' })
+    .stops('pve1', 102);
+  assert.deepEqual(asked(stopped), ['dns']);
+});
+
+const TROUBLE: Readonly<Record<string, (w: World) => unknown>> = {
+  'a service fails its check': (w) => w.answers('dns', 'refused'),
+  'a guest has only just recovered': (w) => w.record('dns', { successes: 1 }),
+  'a guest still counts as down': (w) => w.record('dns', { down: true }),
+  'a node without protected guests is offline': (w) => w.dies('pve3'),
+  'the API of a node does not respond': (w) => Object.assign(w.node('pve3'), { apiAnswers: false }),
+  'there is no quorum': (w) => Object.assign(w.view, { quorate: false }),
+};
+for (const [what, change] of Object.entries(TROUBLE))
+  test(`full runs continue when ${what}`, () => {
+    assert.equal(asked(settled().but(change)), null);
+  });
+
+test('polls again after half an interval while counting, at the end of a grace period, and not otherwise', () => {
+  const after = (w: World): number =>
+    nextUsefulPollMs(w.inventory, { decisions: w.decisions(), state: w.state }, NOW);
+  const failing = (): World =>
+    settled().entry('dns', { intervalMs: 10_000, serviceGraceMs: 60_000 }).answers('dns', 'refused');
+  assert.equal(after(settled()), Infinity);
+  assert.equal(after(failing()), 5_000);
+  const graced = failing().record('dns', {
+    failures: 3,
+    streak: { kind: 'failing', since: NOW - 40_000 },
+  });
+  assert.equal(after(graced), 15_000);
+});

@@ -1,0 +1,186 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { chooseBackup } from '../../../../lib/decide/backups/choose.ts';
+import { CLEANUP_AFTER_MS, cleanupPlan, removableEntries } from '../../../../lib/decide/leftovers/cleanup.ts';
+import { copiesOf } from '../../../../lib/decide/copies/find-copies.ts';
+import { copyKey } from '../../../../lib/decide/copies/names.ts';
+import type { GuestDetail } from '../../../../lib/model/cluster/observation.ts';
+import type { Verdict } from '../../../../lib/model/decision.ts';
+import { backupOf, configOf, detailOf, copyOf, lineOf, MAC, NOW } from '../parts.ts';
+import { world, type World } from '../world.ts';
+
+const LONG_AGO = NOW - CLEANUP_AFTER_MS - 1;
+const COPY = lineOf({ epoch: 1, phase: 'live', at: LONG_AGO });
+
+const mounts = (source: string) => ({
+  config: configOf({
+    mounts: [{ key: 'mp0', kind: 'volume', source, path: '/data', bytes: 1, backup: true, options: {} }],
+  }),
+});
+
+interface Change {
+  readonly old?: Partial<GuestDetail>;
+  readonly copy?: Partial<GuestDetail>;
+  readonly verdict?: Verdict['kind'];
+  readonly world?: (w: World) => unknown;
+}
+
+/** dns was failed over eight days ago, its original is stopped on an online node, and the copy was backed up an hour ago. */
+function plan(change: Change = {}) {
+  const w = world()
+    .copy()
+    .but((x) => {
+      x.view.lineages = [{ node: 'pve2', vmid: 1_000_101, line: { ...COPY } }];
+      x.view.details = [
+        detailOf('pve1', 101, { status: 'stopped', onboot: false, ...change.old }),
+        detailOf('pve2', 1_000_101, { ...mounts('local:1000101/vm-1000101-disk-0.raw'), ...change.copy }),
+      ];
+      x.node('pve1').netstat = [];
+      x.observation.backups = [backupOf({ vmid: 1_000_101, at: NOW - 3_600_000, archived: archivedOf() })];
+      change.world?.(x);
+    });
+  const guest = w.container('dns');
+  const copies = copiesOf(guest, w.observation, w.state.containers['dns']);
+  const { current } = copies;
+  assert.ok(current !== null);
+  const macs = [MAC];
+  const made = cleanupPlan({
+    guest,
+    copies,
+    verdict: { kind: change.verdict ?? 'healthy', reason: 'so' },
+    observation: w.observation,
+    inventory: w.inventory,
+    state: w.state,
+    backup: chooseBackup(w.observation.backups, { guest, current, macs, now: NOW }),
+    now: NOW,
+  });
+  return {
+    goes: removableEntries(made).map((e) => copyKey(e.old)),
+    fails: made.gates.filter((g) => !g.ok).map((g) => g.gate),
+    stays: made.entries.map((e) => e.stays),
+  };
+}
+
+function archivedOf() {
+  const { archived } = backupOf();
+  assert.ok(archived !== null);
+  return { ...archived, lineage: COPY };
+}
+
+test('deletes the original once the copy is seven days old, healthy and backed up', () => {
+  assert.deepEqual(plan(), { goes: ['pve1/101@0'], fails: [], stays: [null] });
+});
+
+test('deletes an original whose successor is gone if its own notes mark it as superseded', () => {
+  const later = (w: World) => void (w.view.lineages[0]!.line.supersedes = 'pve3/101@0');
+  assert.match(String(plan({ world: later }).stays), /no lineage line names/);
+  const description = 'ProxWarden: superseded by pve3/101@0';
+  assert.deepEqual(plan({ world: later, old: { description } }).stays, [null]);
+});
+
+test('a stand-alone node does not have to be reported online by another node', () => {
+  const alone = (w: World) =>
+    Object.assign(w.view, { standalone: true }).nodes.forEach((n) => (n.online = false));
+  assert.deepEqual(plan({ world: alone }).stays, [null]);
+});
+
+test('a guest that was never moved has nothing to clean up', () => {
+  const never = (w: World): void => {
+    w.view.lineages = [];
+    w.view.guests = w.view.guests.filter((g) => g.vmid === 101);
+    w.record('dns', { current: copyOf() });
+  };
+  assert.deepEqual(plan({ world: never }), { goes: [], fails: ['current'], stays: [] });
+});
+
+const gates: readonly (readonly [string, string, Change])[] = [
+  ['a day too early', 'age', { world: (w) => void (w.view.lineages[0]!.line.at = LONG_AGO + 86_400_000) }],
+  ['no backup of the copy', 'backup', { world: (w) => void (w.observation.backups = []) }],
+  [
+    'only a backup of the original',
+    'backup',
+    { world: (w) => void (w.observation.backups = [backupOf({ vmid: 101 })]) },
+  ],
+  ['the copy is unhealthy', 'service', { verdict: 'unhealthy' }],
+  ['the copy’s health is inconclusive', 'service', { verdict: 'inconclusive' }],
+  [
+    'the copy can’t be read',
+    'service',
+    { world: (w) => void (w.view.details = w.view.details.filter((d) => d.vmid === 101)) },
+  ],
+  [
+    'the copy was never started',
+    'lineage',
+    { world: (w) => void w.copy({ epoch: 2, node: 'pve3', phase: 'restored' }, 'stopped', false) },
+  ],
+  [
+    'two copies of one epoch',
+    'lineage',
+    { world: (w) => void w.copy({ vmid: 2_000_101, node: 'pve3' }, 'stopped', false) },
+  ],
+];
+for (const [what, gate, change] of gates)
+  test(`deletes nothing: ${what}`, () => {
+    const { goes, fails } = plan(change);
+    assert.deepEqual(
+      { goes, has: fails.some((failed) => failed === gate) },
+      { goes: [], has: true },
+      fails.join(),
+    );
+  });
+
+const hindrances: readonly (readonly [string, RegExp, Change])[] = [
+  ['it runs', /CT 101 is running/, { old: { status: 'running' } }],
+  ['netstat shows it', /netstat of the node shows/, { world: (w) => void (w.node('pve1').netstat = [101]) }],
+  ['it has onboot=1', /onboot=1/, { old: { onboot: true } }],
+  ['it is locked', /locked \(backup\)/, { old: { lock: 'backup' } }],
+  ['it is protected', /protected/, { old: { protection: true } }],
+  ['it is a template', /template/, { old: { template: true } }],
+  ['it has an autostart block', /HA entry ct:101/, { world: (w) => void w.guard('pve1', 101) }],
+  ['its node does not respond', /pve1 does not respond/, { world: (w) => void w.dies('pve1') }],
+  [
+    'its node’s API does not respond',
+    /pve1 does not respond/,
+    { world: (w) => (w.node('pve1').apiAnswers = false) },
+  ],
+  [
+    'its node is cut off from the others',
+    /pve1 does not respond/,
+    { world: (w) => (w.node('pve1').online = false) },
+  ],
+  ['there is no quorum', /no node with quorum/, { world: (w) => (w.view.quorate = false) }],
+  ['it has other MACs', /does not have the MAC address/, { old: { macs: ['BC:24:11:99:99:99'] } }],
+  [
+    'no MAC is known',
+    /no MAC address is known/,
+    { old: { macs: [] }, copy: { macs: [] }, world: (w) => void w.record('dns', { identity: null }) },
+  ],
+  [
+    'no line names it',
+    /no lineage line names/,
+    { world: (w) => void (w.view.lineages[0]!.line.supersedes = 'pve3/101@0') },
+  ],
+  [
+    'only a clone names it, in notes inherited from a backup',
+    /no lineage line names/,
+    {
+      world: (w) => {
+        w.view.lineages[0]!.line.supersedes = 'pve3/101@0';
+        w.view.lineages.push({ node: 'pve3', vmid: 555, line: { ...COPY } });
+      },
+    },
+  ],
+  [
+    'it is as new as the current one',
+    /has the same generation/,
+    { world: (w) => w.copy({ vmid: 2_000_101, node: 'pve3' }, 'stopped', false) },
+  ],
+  ['the copy uses its disk', /uses its disk/, { copy: mounts('local:101/vm-101-disk-1.raw') }],
+  ['the copy uses its disk on LVM', /uses its disk/, { copy: mounts('local-lvm:vm-101-disk-1') }],
+];
+for (const [what, why, change] of hindrances)
+  test(`keeps an old copy: ${what}`, () => {
+    const { goes, stays } = plan(change);
+    assert.deepEqual(goes, []);
+    assert.match(stays[0] ?? '', why);
+  });

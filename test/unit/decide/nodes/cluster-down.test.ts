@@ -1,0 +1,42 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { clusterDownAlert } from '../../../../lib/decide/nodes/cluster-down.ts';
+import { MINUTE, NOW, probeOf } from '../parts.ts';
+import { world, type World } from '../world.ts';
+
+/** No node of the cluster responds, and pve1 was fenced earlier. */
+function dead(nodes: readonly string[] = ['pve1', 'pve2', 'pve3']): World {
+  const w = world();
+  Object.assign(w.view, { via: null, quorate: false, remembered: NOW - MINUTE });
+  w.view.nodes = w.view.nodes.filter(({ name }) => nodes.includes(name));
+  w.state.fenced['home/pve1'] = { at: NOW - 5 * MINUTE, othersOnline: [], offAt: NOW - 5 * MINUTE };
+  return w;
+}
+
+test('the alert names the unresponsive nodes, the fenced node and the first step', () => {
+  const w = dead();
+  const said = clusterDownAlert(w, w.view);
+  assert.match(said?.text ?? '', /\(pve1, pve2 and pve3\), but the canaries do; .* fenced pve1 5 min ago/);
+  assert.match(
+    said?.next ?? '',
+    /^check the power and the network switch of pve2 and pve3; after the boot has finished, power pve1 on/,
+  );
+  w.state.fenced = {};
+  assert.match(clusterDownAlert(w, w.view)?.next ?? '', /^check which nodes have power, then/);
+  w.plug('pve2');
+  assert.match(clusterDownAlert(w, w.view)?.next ?? '', /`proxwarden fence status`/);
+});
+
+test('of two nodes, the alert starts with the one that continued alone', () => {
+  const w = dead(['pve1', 'pve2']);
+  assert.match(
+    clusterDownAlert(w, w.view)?.next ?? '',
+    /^check the power and the network switch of pve2; after the boot has finished, power pve1 on/,
+  );
+});
+
+test('the ProxWarden host’s network is suspected if the canaries are down', () => {
+  const w = dead();
+  w.observation.canaries = w.observation.canaries.map(() => probeOf('silent'));
+  assert.equal(clusterDownAlert(w, w.view), null);
+});

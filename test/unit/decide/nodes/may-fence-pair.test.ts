@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { whyNotFence } from '../../../../lib/decide/nodes/may-fence.ts';
+import { recordFenceVerified } from '../../../../lib/decide/nodes/verified-fences.ts';
+import { HTTP_FENCE } from '../node-parts.ts';
+import { NODE, paired, passedCheck, PEER } from '../pair-world.ts';
+import { HOUR, MINUTE, NOW } from '../parts.ts';
+import { World } from '../world.ts';
+
+/** pve1 does not respond, its plug is rehearsed, and its witness has no route to it. */
+function silentNode(checkedAt = NOW - HOUR): World {
+  const w = new World(['pve1']).has().dies('pve1').plug('pve1');
+  const { cluster } = paired(w.inventory);
+  w.view.standalone = true;
+  w.view.pair = {
+    witness: { result: 'unreachable', detail: 'no route to host' },
+    plugProblem: null,
+    isHostOnPair: false,
+  };
+  w.state.pairChecks = {
+    [NODE]: passedCheck(cluster, checkedAt),
+    [PEER]: passedCheck(cluster, checkedAt, '10.0.0.12'),
+  };
+  recordFenceVerified(w.state, NODE, HTTP_FENCE, NOW - HOUR);
+  return w;
+}
+
+function why({ inventory, observation, state, view }: World): string | null {
+  return whyNotFence({ inventory: paired(inventory).inventory, observation, state }, view, 'pve1');
+}
+
+test('a node is not fenced while its peer has been fenced and not seen since', () => {
+  const w = silentNode();
+  const at = NOW - 10 * MINUTE;
+  w.state.fenced[PEER] = { at, othersOnline: [] };
+  assert.match(why(w) ?? '', /pve2 is already fenced/);
+  w.state.lastSeenOnline[PEER] = at;
+  assert.match(why(w) ?? '', /pve2 is already fenced/);
+  w.state.lastSeenOnline[PEER] = at + MINUTE;
+  assert.equal(why(w), null);
+});
+
+test('a daily check allows a fence for two days, also if the clock was set back', () => {
+  assert.equal(why(silentNode(NOW - 48 * HOUR)), null);
+  assert.match(why(silentNode(NOW - 48 * HOUR - 1)) ?? '', /last daily check of the witness/);
+  assert.match(why(silentNode(NOW + 48 * HOUR + 1)) ?? '', /last daily check of the witness/);
+});
+
+test('a daily check of an earlier address does not allow a fence', () => {
+  const w = silentNode();
+  assert.equal(why(w), null);
+  w.node('pve1').ip = '10.0.0.21';
+  assert.match(why(w) ?? '', /address of pve1 has changed/);
+});

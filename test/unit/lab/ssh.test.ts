@@ -1,0 +1,102 @@
+/** Tests the lab's ssh: ProxWarden's root shell commands arrive, run, and produce the same output as on a node. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { connectLab } from '../../../lib/lab/control/client.ts';
+import { labUp } from '../../../lib/lab/control/control.ts';
+import { sshPort } from '../../../lib/lab/control/example.ts';
+import { readOrder } from '../../../lib/lab/control/root-shell.ts';
+import type { ShellCommand } from '../../../lib/model/runtime.ts';
+import { scriptOf } from '../../../lib/shell/scripts.ts';
+import { rootShell } from '../../../lib/shell/ssh.ts';
+import { freeBase, temporaryFolder } from './sockets.ts';
+
+const ORDERS: { readonly [Kind in ShellCommand['kind']]: Extract<ShellCommand, { kind: Kind }> } = {
+  pct: { kind: 'pct', paths: ['/mnt/a b'], args: ['restore', '1101', "it's", '', '--description', 'a\nb'] },
+  'read-config': { kind: 'read-config', path: 'nodes/pve1/lxc/101.conf' },
+  'move-config': { kind: 'move-config', from: 'nodes/pve1/lxc/101.conf', to: 'away/101', sha1: 'abc' },
+  'set-onboot': {
+    kind: 'set-onboot',
+    path: 'nodes/pve1/lxc/101.conf',
+    sha1: 'abc',
+    onboot: false,
+    note: "it's: a b",
+  },
+  disarm: { kind: 'disarm' },
+  'stop-task': { kind: 'stop-task', upid: 'UPID:pve2:00000A4F:0004B146:6B2EC843:vzrestore:110:root@pam:' },
+  unlock: { kind: 'unlock', vmid: 101 },
+  'discard-restore': { kind: 'discard-restore', vmid: 1_000_101 },
+  'stop-orphan': { kind: 'stop-orphan', vmid: 102 },
+  'leave-pool': { kind: 'leave-pool', vmid: 999_100_101 },
+  'list-onboot': { kind: 'list-onboot' },
+  'ask-boot': { kind: 'ask-boot' },
+  'lower-votes': { kind: 'lower-votes', bootedAt: 1_766_000_000_000 },
+  'ask-copy': {
+    kind: 'ask-copy',
+    vmid: 999_000_101,
+    ask: { how: 'tls', host: '10.0.0.1', port: 443, name: '', send: 'R0VU' },
+  },
+  'ask-vm': {
+    kind: 'ask-vm',
+    vmid: 999_000_201,
+    addresses: ['10.0.0.201', '10.0.1.201'],
+    ask: { how: 'ping', host: '10.0.0.201' },
+  },
+  'forget-vm': { kind: 'forget-vm', vmid: 999_000_201 },
+  'power-off': { kind: 'power-off' },
+  'install-hold': { kind: 'install-hold' },
+  'remove-hold': { kind: 'remove-hold' },
+  greet: { kind: 'greet' },
+};
+
+test('the lab’s ssh accepts all of ProxWarden’s commands, and no others', () => {
+  const quoted = (words: readonly string[]): string =>
+    words.map((word) => `'${word.replaceAll("'", "'\\''")}'`).join(' ');
+  const exec = { how: 'exec', path: '/usr/lib/check', args: ['-w', '5', '-c', '9', '-v'] } as const;
+  for (const order of [...Object.values(ORDERS), { ...ORDERS['ask-copy'], ask: exec }])
+    assert.deepEqual(readOrder(quoted(['sh', '-c', ...scriptOf(order, 'pve2', '/etc/pve')])), {
+      node: 'pve2',
+      order,
+    });
+  for (const command of ['', 'uptime', 'root@127.0.0.1', "'sh' '-c' 'id' 'sh' 'pve2'"])
+    assert.equal(readOrder(command), null, command);
+});
+
+test('the lab’s ssh is root on the nodes, and passes other hosts to the system’s ssh', async (t) => {
+  const portBase = await freeBase();
+  const lab = await labUp({ dir: await temporaryFolder(t), speed: 100, portBase });
+  t.after(() => lab.close());
+  const bin = join(lab.dir, '.lab', 'bin');
+  const shell = { kind: 'ssh', user: 'root', port: sshPort(portBase), key: null, knownHosts: null } as const;
+  const ask = (node: string, order: ShellCommand) =>
+    rootShell({ shell, node, host: '127.0.0.1', order }, { path: `${bin}:${process.env['PATH'] ?? ''}` });
+  assert.deepEqual(await ask('pve1', ORDERS.greet), { kind: 'ended', exitCode: 0, output: '' });
+
+  const { backups } = await (await connectLab(lab.dir)).status();
+  const volid = backups.find(({ vmid }) => vmid === 101)?.volid ?? '';
+  const args = ['restore', '1101', volid, '--storage', 'local', '--onboot', '0'];
+  const restored = await ask('pve2', { kind: 'pct', paths: [], args });
+  assert.ok(restored.kind === 'ended' && /extracting archive/.test(restored.output), restored.kind);
+  assert.deepEqual(await ask('pve2', { kind: 'pct', paths: [], args }), {
+    kind: 'ended',
+    exitCode: 255,
+    output: "CT 1101 already exists on node 'pve2'",
+  });
+  const refused = await ask('pve2', { kind: 'unlock', vmid: 105 });
+  assert.deepEqual(refused, {
+    kind: 'not-sent',
+    why: 'pve2 has no config for guest 105',
+  });
+
+  lab.lab.kill('pve1');
+  const dead = await ask('pve1', ORDERS.greet);
+  assert.ok(dead.kind === 'not-sent' && /^cannot reach \S+ over SSH/.test(dead.why), dead.kind);
+  await lab.close();
+  const gone = await ask('pve2', ORDERS.greet);
+  assert.ok(gone.kind === 'not-sent' && /Connection refused/.test(gone.why), gone.kind);
+
+  const version = (program: string): string =>
+    spawnSync('sh', ['-c', `${program} -V 2>&1`]).stdout.toString();
+  assert.equal(version(`'${join(bin, 'ssh')}'`), version('command -p ssh'));
+});

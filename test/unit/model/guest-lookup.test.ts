@@ -1,0 +1,42 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { guestsAt } from '../../../lib/model/cluster/guest-lookup.ts';
+import type { GuestView } from '../../../lib/model/cluster/observation.ts';
+import { fc } from '../../seeded.ts';
+
+function guest(vmid: number, node: string): GuestView {
+  return {
+    vmid,
+    node,
+    type: 'lxc',
+    name: `ct-${vmid}`,
+    status: 'running',
+    tags: [],
+    lock: null,
+    template: false,
+    memMax: null,
+  };
+}
+
+test('the lookup by vmid matches a linear search, for any list length and after additions', () => {
+  const some = (most: number): fc.Arbitrary<number[]> =>
+    fc.array(fc.integer({ min: 100, max: 160 }), { maxLength: most, size: 'max' });
+  fc.assert(
+    fc.property(some(90), some(5), (first, more) => {
+      const view = { guests: first.map((vmid, n) => guest(vmid, `pve${n}`)) };
+      const check = (): void => {
+        for (let vmid = 100; vmid <= 160; vmid += 1)
+          assert.deepEqual(
+            guestsAt(view, vmid),
+            view.guests.filter((g) => g.vmid === vmid),
+          );
+      };
+      check();
+      for (const vmid of more) view.guests.push(guest(vmid, 'later'));
+      check();
+      // addDetails sorts like this after it has added something.
+      view.guests.sort((a, b) => a.vmid - b.vmid);
+      for (const one of view.guests) assert.ok(guestsAt(view, one.vmid).includes(one));
+    }),
+  );
+});

@@ -1,0 +1,91 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { layoutFrame } from '../../../../lib/cli/terminal/watch.ts';
+import { statusScreen, type Status } from '../../../../lib/tell/views/status-text.ts';
+import { HOUR, NOW } from '../../decide/parts.ts';
+
+const container: Status['containers'][number] = {
+  container: 'dns',
+  mode: 'protect',
+  verdict: 'healthy',
+  failures: '0/3',
+  where: 'pve2/101@0',
+  latencyMs: 3,
+  cooldownUntil: null,
+  failoversWithinDay: 0,
+  maintenance: null,
+  error: null,
+  detail: '1 of 1 checks pass',
+};
+const node: Status['nodes'][number] = {
+  cluster: 'home',
+  node: 'pve2',
+  state: 'online',
+  lastAnswerAt: NOW,
+  power: null,
+  switchedOffAt: null,
+  maintenance: null,
+  containers: [],
+  others: 0,
+  detail: 'no running guests',
+};
+const status: Status = {
+  at: NOW,
+  lastRunAt: NOW - 20_000,
+  lookedAt: NOW - 20_000,
+  stale: false,
+  needs: [],
+  nodes: [node, { ...node, node: 'pve1', state: 'offline', detail: 'was running web' }],
+  containers: [container, { ...container, container: 'web', verdict: 'unhealthy', where: 'pve1/102@0' }],
+  leftInventory: [],
+  notCovered: [],
+  homeIsBack: [],
+  keptArchives: [],
+  drilled: [],
+  standbys: [],
+  operations: [],
+  paused: { since: NOW - HOUR, until: null, by: 'anna', reason: 'new switch' },
+  maintenance: [],
+  limits: {
+    failoversPerRun: 3,
+    failoversPerHour: 6,
+    restoresPerNode: 1,
+    restoresPerStorage: 2,
+    withinHour: 0,
+  },
+  fenceConfirmed: {},
+  problems: [],
+};
+
+test('problems come first, and a pause is shown in the header', () => {
+  const { head, body } = statusScreen(status, { columns: 80, rows: 24 });
+  assert.equal(head[0], '1 of 2 guests healthy, 1 of 2 nodes online, last run: 20 s ago');
+  assert.match(head.join(' '), /paused by anna 1 h ago .*no automatic\s+action is taken/);
+  assert.deepEqual(
+    body.flatMap((line) => /^(NODE|pve\d|GUEST|web|dns)\b/.exec(line)?.[1] ?? []),
+    ['NODE', 'pve1', 'pve2', 'GUEST', 'web', 'dns'],
+  );
+});
+
+test('before the first run, the header shows the commands to run instead of counts', () => {
+  const { head } = statusScreen(
+    { ...status, paused: null, lastRunAt: null, lookedAt: 0 },
+    { columns: 200, rows: 24 },
+  );
+  assert.deepEqual(head, [
+    'last run: never (run `proxwarden check-and-failover` for a single run, or `proxwarden install` to schedule runs)',
+  ]);
+});
+
+test('many nodes do not push the guests off the screen', () => {
+  const { body } = statusScreen(status, { columns: 80, rows: 6 });
+  assert.match(body[0] ?? '', /^GUEST/);
+});
+
+test('a frame fills any number of rows, and scrolling stops at the last line', () => {
+  const screen = { head: ['head'], body: ['a', 'b', 'c', 'd', 'e'] };
+  for (const rows of [1, 2, 3, 5, 50]) assert.equal(layoutFrame(screen, { rows, top: 0 }).lines.length, rows);
+  const { lines, first } = layoutFrame(screen, { rows: 6, top: Infinity });
+  assert.deepEqual([first, lines.slice(2, 5)], [2, ['c', 'd', 'e']]);
+  assert.match(lines[5] ?? '', /lines 3 to 5 of 5/);
+});
