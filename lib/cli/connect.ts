@@ -4,8 +4,9 @@ import { readSecret } from '../inventory/secrets.ts';
 import type { Cluster, Inventory } from '../model/inventory/inventory.ts';
 import type { SecretRef } from '../model/inventory/references.ts';
 import type { PveApi } from '../pve/api.ts';
-import type { PveCredentials } from '../pve/http/login.ts';
+import { identityOf, type PveCredentials } from '../pve/http/login.ts';
 import type { Invocation } from './command.ts';
+import { createPveClient } from '../pve/client.ts';
 
 /**
  * Creates one API client per cluster. Unreadable credentials must not block the other clusters, so that client fails as
@@ -16,7 +17,6 @@ export async function connectClusters(
   { runtime }: Invocation,
   { lenient }: { readonly lenient: boolean },
 ): Promise<Map<string, PveApi>> {
-  const { createPveClient } = await import('../pve/client.ts');
   const apis = new Map<string, PveApi>();
   const unreadable: { readonly cluster: Cluster; readonly why: InputError }[] = [];
   for (const cluster of Object.values(inventory.clusters)) {
@@ -44,8 +44,6 @@ export async function connectCluster(
   cluster: Cluster,
   { runtime }: Pick<Invocation, 'runtime'>,
 ): Promise<{ readonly api: PveApi; readonly tokenId: string }> {
-  const { createPveClient } = await import('../pve/client.ts');
-  const { identityOf } = await import('../pve/http/login.ts');
   const { name, endpoints, tls, timeoutMs } = cluster;
   const read = (ref: SecretRef): string => readSecret(ref, runtime.env);
   const credentials: PveCredentials =

@@ -11,6 +11,7 @@ import type { State } from '../model/state/state.ts';
 import { stateLocation } from '../state/directory/location.ts';
 import { isInventoryStored, storeInventory, readStoredInventory } from '../state/last-valid.ts';
 import { openState } from '../state/store.ts';
+import { buildFallbackInventory, lastValidSnapshot } from '../inventory/fallback.ts';
 
 export interface RunDirs {
   /** The inventory and state directories, as specified but made absolute. */
@@ -28,7 +29,6 @@ export function lastValidSaver(opened: OpenedInventory, folders: RunDirs): () =>
   return async () => {
     try {
       if (isInventoryStored(local, stamp)) return [];
-      const { lastValidSnapshot } = await import('../inventory/fallback.ts');
       const { files, programs } = lastValidSnapshot(opened.folder, opened.inventory);
       // The programs have changed since this run loaded them. The next run records them.
       if (inventoryStamp(opened, folders) !== stamp) return [];
@@ -66,7 +66,6 @@ export async function loadFallbackInventory(
 ): Promise<{ readonly inventory: Inventory; readonly withdrawn: boolean } | null> {
   const before = readStoredInventory(stateLocation(folders.state).local, folders.inventory);
   if (before === null) return null;
-  const { buildFallbackInventory } = await import('../inventory/fallback.ts');
   const folder = readInventoryDirectory(folders.inventory);
   const { containers } = openState(folders.state, runtime).read();
   const inventory = buildFallbackInventory({

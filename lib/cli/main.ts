@@ -1,6 +1,7 @@
 /** Runs the command line: finds the command, loads only that one, and turns errors into one line and an exit code. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import yargs from 'yargs';
 import {
   OtherInstanceError,
   EXIT,
@@ -25,6 +26,7 @@ import { toCommandFailure, printErr, printFailure } from './terminal/print.ts';
 import { suggestFlag, toUsageError, UnknownFlagError, UsageError } from './arguments/usage-errors.ts';
 import { closestMatch, InventoryError } from '../inventory/problems.ts';
 import type { Inventory } from '../model/inventory/inventory.ts';
+import { openInventory } from './session.ts';
 
 /** The bundler fills this in; sources that Node runs directly have none. */
 declare const PROXWARDEN_VERSION: string | undefined;
@@ -101,7 +103,6 @@ export async function main(
 }
 
 async function inventoryOf(invocation: Invocation): Promise<Inventory> {
-  const { openInventory } = await import('./session.ts');
   return openInventory({ json: false, logLevel: 'info' }, invocation);
 }
 
@@ -131,8 +132,6 @@ async function parseAndRun(
 ): Promise<{ readonly code: ExitCode; readonly printed: string }> {
   let code: ExitCode = EXIT.ok;
   const { usage = '<command>', takesPassword = false } = commands[commandName ?? ''] ?? {};
-  // Commands without flags don't need yargs, so it is loaded late.
-  const { default: yargs } = await import('yargs');
   let cli = yargs([...words])
     .scriptName('proxwarden')
     .version('version', 'print the version', VERSION)

@@ -1,6 +1,5 @@
 /** Opens what a command works with: inventory, state, API clients and the reporter. */
 import { join } from 'node:path';
-import { setFlagsFromString } from 'node:v8';
 import { InputError, StateError } from '../util/errors.ts';
 import { findWorldWritable } from '../inventory/read/files.ts';
 import { openCachedInventory, type OpenedInventory } from '../inventory/cache.ts';
@@ -113,13 +112,6 @@ function openInventoryFromArgs(args: CommonArgs, invocation: Invocation): Promis
 
 /** Operations that start within this time share one message. */
 const NOTIFY_BATCH_MS = 1_000;
-/** From this many guests on, trade a little time for lower memory use. */
-const LARGE_FLEET = 2_000;
-/**
- * By default V8 lets the heap grow to four times the memory in use before it collects garbage. Limiting the growth to
- * about a third costs hardly any time.
- */
-const LOW_MEMORY_V8_FLAG = '--heap-growing-percent=30';
 
 export interface Session extends ActContext {
   readonly args: CommonArgs;
@@ -152,7 +144,6 @@ export async function openSession(
   const inventory = await onThisHost(loaded.inventory, invocation);
   // Runs report the whole problem at their end.
   if (options.steps !== true) warnIfBroken(broken, invocation);
-  if (Object.keys(inventory.guests).length >= LARGE_FLEET) setFlagsFromString(LOW_MEMORY_V8_FLAG);
   // This is not in openInventory, since a checkout that is only validated may belong to anybody.
   const worldWritable = findWorldWritable(inventory.dir);
   if (worldWritable !== null)

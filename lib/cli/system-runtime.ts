@@ -1,16 +1,23 @@
 /** The Runtime of a real machine: its clock, environment, network and processes. */
 import { systemClock } from '../util/clock.ts';
 import { uptime } from 'node:os';
-import { once } from '../util/once.ts';
 import type { ExecRequest, ExecResult, Runtime } from '../model/runtime.ts';
 import { waitingFor } from '../util/waits.ts';
+import { plainDispatcher, endpointDispatcher } from '../system/dispatcher.ts';
+import { readCertificate } from '../observe/certificate.ts';
+import { findFping, FPING_SLOTS } from '../observe/probes/fping.ts';
+import { sendMail } from '../tell/notify/mail.ts';
+import { detachProcess } from '../system/detach.ts';
+import { readRoute } from '../system/routes.ts';
+import { rootShell } from '../shell/ssh.ts';
+import { whyUnsafeToRun } from '../inventory/resolve/programs.ts';
+import { execFile } from '../system/exec.ts';
+import { hostAddresses } from '../system/own-addresses.ts';
+import { runProbe } from '../observe/checks/probe.ts';
 
 /** The PATH for cron jobs, which often have none. It covers `ping` and plugins. */
 const FALLBACK_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
-const loadProbe = once(() => import('../observe/checks/probe.ts'));
-
-/** The real runtime. Its parts are loaded lazily, because cron starts the program every minute. */
 export function systemRuntime(env: Runtime['env'] = process.env): Runtime {
   const path = env['PATH'];
   const deps = {
@@ -22,55 +29,30 @@ export function systemRuntime(env: Runtime['env'] = process.env): Runtime {
     clock: systemClock,
     env,
     randomHex: (bytes) => Buffer.from(crypto.getRandomValues(new Uint8Array(bytes))).toString('hex'),
-    dispatcher: async (endpoint, tls) => {
-      const { endpointDispatcher } = await import('../system/dispatcher.ts');
-      return endpointDispatcher(endpoint, tls);
-    },
-    httpDispatcher: async () => {
-      const { plainDispatcher } = await import('../system/dispatcher.ts');
-      return plainDispatcher();
-    },
+    dispatcher: async (endpoint, tls) => endpointDispatcher(endpoint, tls),
+    httpDispatcher: async () => plainDispatcher(),
     certificate: async (endpoint, options) => {
-      const { readCertificate } = await import('../observe/certificate.ts');
       const shown = readCertificate(endpoint, { clock: systemClock, ...options });
       return waitingFor(`the certificate of ${endpoint}`, shown);
     },
     probe: async (spec, signal) =>
-      waitingFor(`${spec.label} to respond`, (await loadProbe()).runProbe(spec, deps, signal), 'check'),
-    slots: async () => {
-      const { findFping, FPING_SLOTS } = await import('../observe/probes/fping.ts');
-      return findFping(deps.path) === undefined ? {} : { pings: FPING_SLOTS };
-    },
-    exec: async (request) =>
-      waitingFor(`${request.file} to finish`, (await import('../system/exec.ts')).execFile(request)),
-    mail: async (request, limitMs, signal) => {
-      const { sendMail } = await import('../tell/notify/mail.ts');
-      return sendMail(request, limitMs, signal);
-    },
-    detach: async (argv, variables) => {
-      const { detachProcess } = await import('../system/detach.ts');
-      return detachProcess(argv, { ...env, ...variables });
-    },
+      waitingFor(`${spec.label} to respond`, runProbe(spec, deps, signal), 'check'),
+    slots: async () => (findFping(deps.path) === undefined ? {} : { pings: FPING_SLOTS }),
+    exec: async (request) => waitingFor(`${request.file} to finish`, execFile(request)),
+    mail: async (request, limitMs, signal) => sendMail(request, limitMs, signal),
+    detach: async (argv, variables) => detachProcess(argv, { ...env, ...variables }),
     machine: async () => ({
-      ...(await import('../system/own-addresses.ts')).hostAddresses(),
+      ...hostAddresses(),
       upMs: uptime() * 1000,
     }),
-    route: async (host) => {
-      const { readRoute } = await import('../system/routes.ts');
-      return waitingFor(`the address of ${host}`, readRoute(host, systemClock));
-    },
-    shell: async (request) => {
-      const { rootShell } = await import('../shell/ssh.ts');
-      return waitingFor(`the root shell on ${request.node}`, rootShell(request, deps));
-    },
+    route: async (host) => waitingFor(`the address of ${host}`, readRoute(host, systemClock)),
+    shell: async (request) => waitingFor(`the root shell on ${request.node}`, rootShell(request, deps)),
   };
 }
 
 /** Runs an exec check of the inventory. */
 async function runCheck(request: ExecRequest, env: Runtime['env']): Promise<ExecResult> {
-  const { whyUnsafeToRun } = await import('../inventory/resolve/programs.ts');
   const failure = whyUnsafeToRun(request.file, env);
   if (failure !== null) return { exitCode: null, stdout: '', stderr: '', failure };
-  const { execFile } = await import('../system/exec.ts');
   return execFile(request);
 }

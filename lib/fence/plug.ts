@@ -1,7 +1,7 @@
 /** Sends HTTP requests to a smart plug, or to a hub in front of it. The caller interprets the response text. */
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
-import type { Dispatcher } from 'undici';
+import { request, type Dispatcher } from 'undici';
 import { withDeadline } from '../util/clock.ts';
 import { FailedError, messageOf } from '../util/errors.ts';
 import { readSecret } from '../inventory/secrets.ts';
@@ -33,8 +33,6 @@ export interface Plug {
 /** The plug of an `http` fence, with its login. */
 export function createPlug(config: HttpFence, runtime: PlugRuntime): Plug {
   async function call(what: HttpCall, signal: AbortSignal | undefined): Promise<string> {
-    // Import before the timeout starts.
-    const { request } = await import('../util/undici.ts');
     const dispatcher = await runtime.httpDispatcher();
     const url = new URL(what.url);
     const send: Send = async (authorization, inner) =>

@@ -2,6 +2,7 @@
  * Drives management controllers that speak Redfish (iDRAC, iLO 5, XCC, Supermicro …), DMTF DSP0266: it reads
  * `PowerState` of a ComputerSystem, and switches off by `ComputerSystem.Reset` with ForceOff.
  */
+import { request } from 'undici';
 import * as z from 'zod';
 import { withDeadline } from '../util/clock.ts';
 import { FailedError, messageOf } from '../util/errors.ts';
@@ -44,7 +45,6 @@ export function createRedfishFence(
   runtime: Pick<Runtime, 'clock' | 'env' | 'dispatcher'>,
 ): PowerSwitch {
   async function call(path: string, body: object | null, signal: AbortSignal): Promise<string> {
-    const { request } = await import('../util/undici.ts');
     const pair = `${config.user}:${readSecret(config.password, runtime.env)}`;
     const dispatcher = await runtime.dispatcher(config.url, config.tls);
     let to = path;

@@ -1,7 +1,7 @@
 /**
  * Encodes a guest's hourly statistics for one day (UTC) as a short string. `9:60/58/184.3 10:…` means that in hour 9,
  * 60 runs observed the guest, 58 found it healthy, and their latencies total 184.3 ms. A string is used because every
- * run reads and validates the whole day's file, whose size would otherwise double with 10,000 guests. Pure.
+ * run reads and validates the whole day's file, whose size would otherwise double. Pure.
  */
 const HOUR = /^(\d{1,2}):(\d+)\/(\d+)\/(\d+(?:\.\d+)?)$/;
 

@@ -1,6 +1,6 @@
 /**
  * Creates connections to HTTP APIs. If an endpoint's certificate does not match, the connection is closed before any
- * part of a request, and so the token, is sent. Imported lazily: undici is a third of the start-up time.
+ * part of a request, and so the token, is sent.
  */
 import { lookup } from 'node:dns';
 import type { LookupFunction } from 'node:net';

@@ -3,6 +3,7 @@
  * stop. There is no start ping: healthchecks.io drops more than five calls a minute, so results would be lost. A ping
  * never fails a run, and delays it only briefly.
  */
+import { request } from 'undici';
 import { withDeadline } from '../util/clock.ts';
 import { EXIT, FailedError, messageOf, type ExitCode } from '../util/errors.ts';
 import { readSecret } from '../inventory/secrets.ts';
@@ -82,7 +83,6 @@ export function createHeartbeat({ listener, folder, runtime, signal }: Options):
   async function call(what: Beat, body: string): Promise<string | null> {
     try {
       const { url, method } = callOf(ref.kind === 'url' ? ref.url : readSecret(ref, runtime.env), what);
-      const { request } = await import('../util/undici.ts');
       const { tls } = ref;
       const dispatcher =
         tls === undefined

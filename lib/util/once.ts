@@ -1,7 +1,4 @@
-/**
- * Returns a function that calls `make` the first time and then always returns the same result. Used to load a module
- * lazily, and only once for thousands of checks.
- */
+/** Returns a function that calls `make` the first time and then always returns the same result. */
 export function once<T>(make: () => T): () => T {
   let made: { readonly value: T } | undefined;
   return () => (made ??= { value: make() }).value;

@@ -11,15 +11,13 @@ import { outages } from './outage.ts';
 import { probes } from './probes.ts';
 import { quiet } from './quiet.ts';
 import { scale } from './scale.ts';
-import { startUp } from './start-up.ts';
-import { stateWrite } from './state-write.ts';
 
 /** In the order of the page. Each part has its own table. */
 const PARTS: Readonly<Record<string, Readonly<Record<string, Bench>>>> = {
   'Failover and restore': { outage: outages, failover, batch },
   'Five-minute job, 1 GiB of data': { frequent },
-  'Monitoring healthy guests': { 'start-up': startUp, quiet, looks, probes, ping },
-  'Large installations': { scale, 'state-write': stateWrite },
+  'Monitoring healthy guests': { quiet, looks, probes, ping },
+  'Large installations': { scale },
 };
 
 const PAGE = 'docs/dev/measurements.md';

@@ -26,9 +26,7 @@ const MODULES = `modules:
 export const probes: Bench = async ({ quick }) => {
   const measures: Measure[] = [];
   if (missing(EXPORTER).length > 0) console.error(`  no comparison: ${EXPORTER} not installed`);
-  else
-    for (const count of quick ? [100] : [1_000, 10_000])
-      measures.push(await compare(count, quick ? 1 : count > 5_000 ? 5 : 9));
+  else measures.push(await compare(quick ? 100 : 1_000, quick ? 1 : 9));
   measures.push(await hanging(quick));
   return measures;
 };

@@ -27,14 +27,6 @@ export async function makeBundle(folder: string): Promise<Bundle> {
       'import.meta.url': '"file:///"',
       'import.meta.dirname': '""',
     },
-    plugins: [{ name: 'undici', setup: (build_) => build_.onResolve({ filter: /^undici$/ }, lean) }],
   });
   return made;
-}
-
-/** This module only sends requests, so the rest of the bundle is never loaded. */
-function lean({ importer }: { importer: string }): { path: string } | undefined {
-  return /\/lib\/(undici|lab\/dispatcher)\.ts$/.test(importer)
-    ? { path: resolve('test/faults/undici.ts') }
-    : undefined;
 }

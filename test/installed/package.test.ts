@@ -88,17 +88,6 @@ describe('the installed package', () => {
     }
   });
 
-  test('loads each chunk as UTF-8', () => {
-    const dist = join(installed.root, 'dist');
-    writeFileSync(
-      join(dist, 'letters.js'),
-      '({ "./letters.js": (exports) => { exports.raw = String.raw`ü – → 😀`; exports.found = /^[à-ü]$/.test("é"); } })',
-    );
-    const script = `console.log(JSON.stringify(require(${JSON.stringify(join(dist, 'proxwarden.js'))}).load('./letters.js')))`;
-    const ran = spawnSync(process.execPath, ['-e', script], { encoding: 'utf8' });
-    assert.deepEqual(JSON.parse(ran.stdout), { raw: 'ü – → 😀', found: true }, ran.stderr);
-  });
-
   test('reads no locale file or package.json at startup', async () => {
     const work = join(installed.folder, 'work');
     mkdirSync(work);

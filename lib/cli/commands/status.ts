@@ -15,6 +15,7 @@ import {
 } from '../../tell/views/status-text.ts';
 import { statusList } from '../../tell/views/status-table.ts';
 import type { CommonArgs } from '../directories.ts';
+import { watchStatus } from '../terminal/watch.ts';
 
 interface StatusArgs extends CommonArgs {
   readonly names: readonly string[];
@@ -29,7 +30,6 @@ export async function runStatus(args: StatusArgs, invocation: Invocation): Promi
       throw new InputError('--watch needs a terminal', {
         hint: 'in scripts, use `proxwarden status --json`',
       });
-    const { watchStatus } = await import('../terminal/watch.ts');
     await watchStatus(async () => {
       const { status: seen, broken } = await readStatus(args, invocation);
       return broken === null ? seen : { ...seen, problems: [brokenInventoryText(broken), ...seen.problems] };

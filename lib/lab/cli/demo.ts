@@ -9,7 +9,7 @@ import { EXIT, FailedError, type ExitCode } from '../../util/errors.ts';
 import { programIn } from '../control/greeting.ts';
 import { writeExample } from '../control/inventory.ts';
 import { DEFAULT_TOPOLOGY } from '../control/topology.ts';
-import type { RunningLab } from '../control/control.ts';
+import { labUp, type RunningLab } from '../control/control.ts';
 
 /** How much faster than a real cluster the lab runs here: corosync's 8 s become 1 s, a boot 1.5 s. */
 const SPEED = 8;
@@ -108,8 +108,7 @@ async function waitUntil({ runtime, signal }: Invocation, done: () => boolean): 
 }
 
 /** Starts the lab at the first base whose ports are all free. The ports are below the system's ephemeral range. */
-export async function startLab(dir: string, root: string, { runtime }: Invocation): Promise<RunningLab> {
-  const { labUp } = await import('../control/control.ts');
+async function startLab(dir: string, root: string, { runtime }: Invocation): Promise<RunningLab> {
   const first = Number.parseInt(runtime.randomHex(2), 16);
   for (let attempt = 0; ; attempt += 1) {
     const portBase = 20_000 + ((first + attempt) % 100) * 100;

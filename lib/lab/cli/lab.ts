@@ -16,6 +16,7 @@ import { createDirectory } from '../../util/directory.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { formatStamp } from '../../util/units.ts';
 import type { CommonArgs } from '../../cli/directories.ts';
+import { labUp } from '../control/control.ts';
 
 export const ACTIONS = ['up', 'status', 'down', ...LAB_VERBS] as const;
 export const EXAMPLE = 'inventory/example';
@@ -46,7 +47,6 @@ export async function runLab(args: LabArgs, invocation: Invocation, root: string
     const fixed = args.inventory !== undefined;
     const ground = labSettingsFor(dir, { portBase: args.portBase, shape, fixed }, root);
     if (args.background) return upInBackground(ground, args, invocation);
-    const { labUp } = await import('../control/control.ts');
     const running = await labUp({
       ...ground,
       speed: args.speed,

@@ -1,4 +1,5 @@
 /** The client of a running lab, which it locates through the run file in the inventory directory. */
+import { request } from 'undici';
 import { resolve } from 'node:path';
 import type * as z from 'zod';
 import { systemClock, withDeadline, type Clock } from '../../util/clock.ts';
@@ -30,7 +31,6 @@ export async function connectLab(
   }
   const { control, token } = run;
   async function ask<T>(method: 'GET' | 'POST', path: string, schema: z.ZodType<T>): Promise<T> {
-    const { request } = await import('../../util/undici.ts');
     let status: number;
     let body: unknown;
     try {

@@ -9,6 +9,7 @@ import type { GuestProbe, ProbeSpec } from '../../model/inventory/probe.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import type { State } from '../../model/state/state.ts';
 import type { PveApi } from '../../pve/api.ts';
+import { runProbe } from './probe.ts';
 
 /**
  * A node reports an unresponsive agent after three seconds. If the endpoint itself does not respond, this leaves time
@@ -61,7 +62,6 @@ export function withGuestProbes(runtime: Runtime, { apis, guests, state }: Guest
     ...runtime,
     async probe(spec, signal) {
       if (!('container' in spec)) return runtime.probe(spec, signal);
-      const { runProbe } = await import('./probe.ts');
       return runProbe(
         spec,
         {

@@ -4,7 +4,6 @@ import { abortReason, DeadlineError, withDeadline } from '../../util/clock.ts';
 import type { ProbeResult } from '../../model/cluster/observation.ts';
 import { messageOf } from '../../util/errors.ts';
 import type { ProbeSpec } from '../../model/inventory/probe.ts';
-import { once } from '../../util/once.ts';
 import { plainText } from '../../util/text.ts';
 import { formatDuration } from '../../util/units.ts';
 import { ProbeError, type Attempt, type AttemptOutcome, type ProbeDeps } from '../probes/attempt.ts';
@@ -13,14 +12,12 @@ import { execAttempt } from '../probes/exec.ts';
 import { lookUpAddresses } from '../probes/lookup.ts';
 import { tcpAttempt } from '../probes/tcp.ts';
 import { upsAttempt } from '../probes/ups.ts';
+import { httpAttempt } from '../probes/http.ts';
+import { pingAttempt } from '../probes/ping.ts';
+import { agentAttempt } from '../probes/agent.ts';
+import { runsAttempt } from '../probes/runs.ts';
 
 export const PAUSE_BETWEEN_ATTEMPTS_MS = 200;
-
-/** Loaded for the first probe, to keep start-up short, and then kept, since each import takes time. */
-const loadHttp = once(() => import('../probes/http.ts'));
-const loadAgent = once(() => import('../probes/agent.ts'));
-const loadRuns = once(() => import('../probes/runs.ts'));
-const loadPing = once(() => import('../probes/ping.ts'));
 
 interface AttemptResult {
   readonly ok: boolean;
@@ -143,17 +140,17 @@ async function runAttempt(spec: ProbeSpec, attempt: Attempt): Promise<AttemptOut
     case 'tcp':
       return tcpAttempt(spec, attempt);
     case 'http':
-      return (await loadHttp()).httpAttempt(spec, attempt);
+      return httpAttempt(spec, attempt);
     case 'ping':
-      return (await loadPing()).pingAttempt(spec, attempt);
+      return pingAttempt(spec, attempt);
     case 'dns':
       return dnsAttempt(spec, attempt);
     case 'ups':
       return upsAttempt(spec, attempt);
     case 'agent':
-      return (await loadAgent()).agentAttempt(spec, attempt);
+      return agentAttempt(spec, attempt);
     case 'runs':
-      return (await loadRuns()).runsAttempt(spec, attempt);
+      return runsAttempt(spec, attempt);
     case 'exec':
     default:
       return execAttempt(spec, attempt);

@@ -2,7 +2,7 @@
  * Sends a request to one endpoint, with a deadline on the injected clock and a limit on the response size. Classifies
  * every failure as not-sent, refused or unknown, and never retries.
  */
-import type { Dispatcher } from 'undici';
+import { request, type Dispatcher } from 'undici';
 import type * as z from 'zod';
 import { abortReason, DeadlineError, withDeadline } from '../../util/clock.ts';
 import { ProxwardenError, PveError } from '../../util/errors.ts';
@@ -100,7 +100,6 @@ export function createTransport(options: TransportOptions): Transport {
     signal: AbortSignal,
     started: () => void,
   ): Promise<RawResponse> {
-    const { request } = await import('../../util/undici.ts');
     const dispatcher = onRequestStartHook(await dispatcherOf(endpoint), started);
     const form = encode(call.params ?? {});
     const inQuery = call.method === 'GET' || call.method === 'DELETE';

@@ -1,4 +1,5 @@
 /** Sends one message to one target. */
+import { request } from 'undici';
 import { withDeadline } from '../../util/clock.ts';
 import { FailedError, messageOf } from '../../util/errors.ts';
 import { whyUnsafeToRun } from '../../inventory/resolve/programs.ts';
@@ -99,7 +100,6 @@ async function sendHttp(
 ): Promise<void> {
   if (!/^https?:\/\//i.test(url) || !URL.canParse(url))
     throw failed('the secret does not contain an http(s) URL');
-  const { request } = await import('../../util/undici.ts');
   const dispatcher =
     tls === undefined ? await runtime.httpDispatcher() : await runtime.dispatcher(new URL(url).origin, tls);
   await withDeadline(runtime.clock, TIMEOUT_MS, signal, async (inner) => {

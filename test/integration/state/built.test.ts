@@ -3,31 +3,32 @@
  * upgrade.
  */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { assertRefused, COMMAND, proxwarden } from '../../e2e/stage.ts';
 import { tokenSecret } from '../../secrets.ts';
 import { scratch } from './children.ts';
+import { haveTerminal, talk } from '../../e2e/pty.ts';
 
 const root = scratch();
 
-/** The exit codes of a command in a process that keeps running while its schemas and the state are replaced. */
-function codesOverUpgrade(words: readonly string[], state: string): unknown {
+/** The exit code of `status --watch` if its program is removed and the state is replaced while it runs. */
+async function codeOverUpgrade(flags: readonly string[], state: string): Promise<number | null> {
   const dist = join(root, 'dist');
   cpSync(dirname(COMMAND), dist, { recursive: true });
-  const script = `const { rmSync, appendFileSync } = require('node:fs');
-    const { warm } = require(${JSON.stringify(join(dist, 'proxwarden.js'))}).load('./warm.js');
-    (async () => {
-      const first = await warm(${JSON.stringify(words)});
-      rmSync(${JSON.stringify(join(dist, 'schemas.js'))});
-      appendFileSync(${JSON.stringify(state)}, '\\n');
-      process.stdout.write(JSON.stringify([first, await warm(${JSON.stringify(words)})]));
-    })();`;
-  const ran = spawnSync(process.execPath, ['-e', script], { encoding: 'utf8' });
-  assert.equal(ran.status, 0, ran.stderr);
-  return JSON.parse(ran.stdout);
+  const upgrade = (): void => {
+    rmSync(dist, { recursive: true });
+    writeFileSync(`${state}.new`, readFileSync(state, 'utf8').replace('new disks', 'an upgrade'));
+    renameSync(`${state}.new`, state);
+  };
+  const answers = [
+    [/new disks/, upgrade],
+    [/an upgrade/, 'q'],
+  ] as const;
+  return (
+    await talk(['status', '--watch', ...flags], answers, { cwd: root, bin: join(dist, 'proxwarden.js') })
+  ).code;
 }
 
 test('the built command validates a manually edited state, and keeps a valid one', async () => {
@@ -54,7 +55,8 @@ containers: { web: { vmid: 101, nodes: [pve2], checks: [tcp: '127.0.0.1:1'] } }
   assert.match(text, /"checked"/);
   writeFileSync(file, text);
   writeFileSync(join(state, 'certificates.json'), 'left over');
-  assert.deepEqual(codesOverUpgrade(['status', '--inventory', inventory, '--state', state], file), [0, 0]);
+  if (haveTerminal)
+    assert.equal(await codeOverUpgrade(['--inventory', inventory, '--state', state], file), 0);
   writeFileSync(file, text.replace('new disks', 'old disks'));
   assert.match((await run('status', '--json')).stdout, /"reason": "old disks"/);
   writeFileSync(file, text.replace('"reason": "new disks"', '"reason": 5'));

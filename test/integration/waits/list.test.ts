@@ -14,7 +14,7 @@ import { DRIVES } from '../contract/drives.ts';
 const WAITING: readonly RegExp[] = [
   /^import \{[^}]*\b(connect|Socket|createSocket|createServer|request)\b[^}]*\} from 'node:(net|tls|dgram|http|https)'/m,
   /^import \{[^}]*\b(lookup|Resolver)\b[^}]*\} from 'node:dns/m,
-  /undici\.ts'|^import \{[^}]*\b(Client|Pool|Agent)\b[^}]*\} from 'undici'/m,
+  /^import \{[^}]*\b(request|Client|Pool|Agent)\b[^}]*\} from 'undici'/m,
   /from 'node:child_process'|import\('zx/,
   /import\('nodemailer'\)/,
   /from 'node:readline/,
@@ -22,9 +22,9 @@ const WAITING: readonly RegExp[] = [
   /\b(readFileSync|readSync|readFile|readRegularFile|readRegularText)\(/,
 ];
 
-const PEERS = 'waits/peers.test.ts';
-const FILES = 'waits/files.test.ts';
-const STEPS = 'waits/steps.test.ts';
+const PEERS = 'integration/waits/peers.test.ts';
+const FILES = 'integration/waits/files.test.ts';
+const STEPS = 'integration/waits/steps.test.ts';
 const SCENARIOS = 'scenarios/scenarios.test.ts';
 
 interface Listed {
@@ -41,12 +41,12 @@ const regular: Listed = {
 const ofRoot: Listed = {
   limit: 'files that only root can write',
   stop: 'ends at once',
-  tests: ['cli/directories.test.ts'],
+  tests: ['integration/cli/directories.test.ts'],
 };
 const kernel: Listed = {
   limit: 'the kernel’s own files, which never wait',
   stop: 'ends at once',
-  tests: ['state/owner.test.ts'],
+  tests: ['integration/state/owner.test.ts'],
 };
 const poll = (limit: string, ...tests: readonly string[]): Listed => ({
   limit,
@@ -65,8 +65,8 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/act/failover/archive-original.ts': poll('15 min for the backup server’s verification', SCENARIOS),
   'lib/act/failover/preflight.ts': poll('the last five seconds of a grace period', SCENARIOS),
   'lib/features/phone/act/power-cycle.ts': poll('twelve tries, ten seconds apart', SCENARIOS),
-  'lib/features/phone/tell/ntfy.ts': deadline('ten seconds', 'phone/ntfy.test.ts'),
-  'lib/features/phone/tell/round-trip.ts': poll('two minutes', 'phone/buttons.test.ts'),
+  'lib/features/phone/tell/ntfy.ts': deadline('ten seconds', 'programs/ntfy.test.ts'),
+  'lib/features/phone/tell/round-trip.ts': poll('two minutes', 'integration/phone/buttons.test.ts'),
   'lib/act/operation/read-watch.ts': poll('30 minutes', SCENARIOS),
   'lib/act/copy/start/wait-for-evidence.ts': poll(
     'none while it is proven that no other copy runs; each run resumes',
@@ -74,10 +74,13 @@ const WAITS: Readonly<Record<string, Listed>> = {
   ),
   'lib/system/routes.ts': deadline(
     'five seconds for a name; the files are the kernel’s or root’s',
-    'system/routes.test.ts',
+    'unit/system/routes.test.ts',
   ),
   'lib/act/copy/start/start-gate.ts': poll('twelve seconds', SCENARIOS),
-  'lib/act/copy/start/verify.ts': poll('the guest’s verify time', 'act/failover/failover.test.ts'),
+  'lib/act/copy/start/verify.ts': poll(
+    'the guest’s verify time',
+    'integration/act/failover/failover.test.ts',
+  ),
   'lib/features/drill/act/wait-for-checks.ts': poll('the verify time, two minutes at least', SCENARIOS),
   'lib/features/drill/act/agent-check.ts': poll('twenty seconds for each program', SCENARIOS),
   'lib/act/operation/config-lock.ts': poll('75 seconds', SCENARIOS),
@@ -96,18 +99,18 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/act/fence/lower-votes.ts': poll('30 s', SCENARIOS),
   'lib/act/fence/manual-power.ts': poll(
     '15 s for a powered-off node to stop responding',
-    'act/fence/manual-power.test.ts',
+    'integration/act/fence/manual-power.test.ts',
   ),
   'lib/act/run/watch-boot.ts': poll('15 min for a node to boot', SCENARIOS),
   'lib/act/fence/switch-power.ts': poll(
     '30 s for a switch, 4 min for a shutdown',
-    'act/fence/fence.test.ts',
-    'act/fence/manual-power.test.ts',
+    'integration/act/fence/fence.test.ts',
+    'integration/act/fence/manual-power.test.ts',
   ),
   'lib/fence/plug.ts': deadline('the fence’s timeout', PEERS),
   'lib/act/fence/shared-attempt.ts': poll(
     'two minutes per driver of the running attempt',
-    'act/fence/fence.test.ts',
+    'integration/act/fence/fence.test.ts',
   ),
   'lib/fence/redfish.ts': deadline('the fence’s timeout', PEERS),
   'lib/act/operation/heartbeat.ts': {
@@ -122,22 +125,25 @@ const WAITS: Readonly<Record<string, Listed>> = {
   },
   'lib/act/operation/read-back.ts': poll(
     'a minute without a response, or a minute after the request',
-    'act/operation/task.test.ts',
+    'integration/act/operation/task.test.ts',
   ),
   'lib/act/copy/restore/pct.ts': poll(
     'until the task is listed, some seconds',
-    'act/copy/restore/pct.test.ts',
+    'integration/act/copy/restore/pct.test.ts',
   ),
   'lib/act/original/busy-vm.ts': poll('the guest’s rebootGrace', SCENARIOS),
-  'lib/act/original/returned.ts': poll('a start in progress, about a minute', 'act/run/reconcile.test.ts'),
+  'lib/act/original/returned.ts': poll(
+    'a start in progress, about a minute',
+    'integration/act/run/reconcile.test.ts',
+  ),
   'lib/act/copy/start/dependencies.ts': poll('half an hour', SCENARIOS),
   'lib/act/copy/start/boot-order.ts': poll('ten minutes', SCENARIOS),
   'lib/act/copy/start/start-order.ts': poll('ten minutes', SCENARIOS),
   'lib/act/operation/slot-signal.ts': poll(
     'as long as operations of this run continue; an hour for a slot',
-    'act/run/batch.test.ts',
+    'integration/act/run/batch.test.ts',
   ),
-  'lib/cli/run/repeat.ts': poll('the value of --for, at most an hour', 'cli/run/repeat.test.ts'),
+  'lib/cli/run/repeat.ts': poll('the value of --for, at most an hour', 'integration/cli/run/repeat.test.ts'),
   'lib/cli/session.ts': poll('a second', SCENARIOS),
   'lib/cli/terminal/watch.ts': {
     limit: 'none: interactive',
@@ -159,7 +165,11 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/features/setup/cli/init/enable-auto.ts': regular,
   'lib/features/setup/cli/init/connect/trust.ts': regular,
   'lib/features/doctor/cli/trial-week.ts': regular,
-  'lib/util/clock.ts': { limit: 'is the limit', stop: 'rejects with its reason', tests: ['clock.test.ts'] },
+  'lib/util/clock.ts': {
+    limit: 'is the limit',
+    stop: 'rejects with its reason',
+    tests: ['unit/clock.test.ts'],
+  },
   'lib/system/detach.ts': {
     limit: 'the start of a process',
     stop: 'ends at once',
@@ -169,7 +179,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/system/limit-connections.ts': {
     limit: '100 ms, then the request is sent',
     stop: 'the call’s signal',
-    tests: ['system/limit-connections.test.ts'],
+    tests: ['unit/system/limit-connections.test.ts'],
   },
   'lib/system/dispatcher.ts': {
     limit: '3 s for a connection; the call’s deadline',
@@ -179,36 +189,36 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/system/exec.ts': {
     limit: 'the caller’s, then SIGTERM and 2 s, then SIGKILL',
     stop: 'the same',
-    tests: ['exec.test.ts', PEERS],
+    tests: ['integration/system/exec.test.ts', PEERS],
   },
   'lib/shell/ssh.ts': regular,
   'lib/system/sh.ts': {
     limit: 'the caller’s, then SIGKILL for its group',
     stop: 'SIGKILL',
-    tests: ['sh.test.ts', PEERS],
+    tests: ['integration/system/sh.test.ts', PEERS],
   },
   'lib/util/read-file.ts': regular,
   'lib/features/setup/install/wrapper.ts': ofRoot,
   'lib/features/setup/install/first-poll.ts': {
     limit: '150 s',
     stop: 'the sleep’s signal',
-    tests: ['cli/first-poll.test.ts'],
+    tests: ['integration/cli/first-poll.test.ts'],
   },
   'lib/features/setup/install/managed-files.ts': regular,
   'lib/system/service-paths.ts': ofRoot,
   'lib/inventory/read/files.ts': regular,
-  'lib/util/cache-file.ts': { ...regular, tests: [FILES, 'inventory/cache.test.ts'] },
+  'lib/util/cache-file.ts': { ...regular, tests: [FILES, 'unit/inventory/cache.test.ts'] },
   'lib/inventory/program-digests.ts': {
     limit: 'programs that were found to be regular files',
     stop: 'ends at once',
-    tests: ['inventory/read/files.test.ts'],
+    tests: ['unit/inventory/read/files.test.ts'],
   },
   'lib/inventory/secrets.ts': regular,
   'lib/lab/control/client.ts': deadline('15 s for an answer', PEERS),
   'lib/lab/control/runfile.ts': {
     limit: '3 s for a connection',
     stop: 'ends soon',
-    tests: [FILES, 'lab/runfile.test.ts'],
+    tests: [FILES, 'unit/lab/runfile.test.ts'],
   },
   'lib/observe/certificate.ts': deadline('5 s', PEERS),
   'lib/observe/checks/probe.ts': deadline('the check’s timeout, for each attempt', PEERS),
@@ -216,18 +226,22 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/observe/checks/probe-pool.ts': {
     limit: 'a tenth of a second, as long as probes wait for a slot',
     stop: 'ends soon',
-    tests: ['observe/checks/probe-pool.test.ts'],
+    tests: ['integration/observe/checks/probe-pool.test.ts'],
   },
-  'lib/observe/probes/fping.ts': deadline('the check’s timeout', PEERS, 'observe/probes/fping.test.ts'),
+  'lib/observe/probes/fping.ts': deadline(
+    'the check’s timeout',
+    PEERS,
+    'integration/observe/probes/fping.test.ts',
+  ),
   'lib/observe/probes/http-connect.ts': deadline('the check’s timeout', PEERS),
   'lib/observe/probes/http.ts': deadline('the check’s timeout', PEERS),
   'lib/observe/probes/lookup.ts': {
     limit: 'the check’s timeout; a pending lookup is abandoned',
     stop: 'the same',
-    tests: ['observe/checks/probe-abort.test.ts'],
+    tests: ['integration/observe/checks/probe-abort.test.ts'],
   },
   'lib/observe/probes/tcp.ts': deadline('the check’s timeout', PEERS),
-  'lib/observe/probes/ups.ts': deadline('the canary’s timeout', 'observe/probes/ups.test.ts'),
+  'lib/observe/probes/ups.ts': deadline('the canary’s timeout', 'integration/observe/probes/ups.test.ts'),
   'lib/observe/checks/check-timeouts.ts': deadline(
     'the check’s timeout, or until its node is known to be offline',
     PEERS,
@@ -235,26 +249,26 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/observe/checks/timeout-cache.ts': {
     limit: 'each request has a deadline; a target that just timed out gets 0.2 s',
     stop: 'the poll ends, and all its requests with it',
-    tests: ['observe/checks/timeout-cache.test.ts'],
+    tests: ['integration/observe/checks/timeout-cache.test.ts'],
   },
   'lib/observe/nodes/witness.ts': {
     limit: 'eight seconds for the result of another process’s query',
     stop: 'the sleep rejects',
-    tests: ['observe/nodes/witness.test.ts'],
+    tests: ['integration/observe/nodes/witness.test.ts'],
   },
-  'lib/pve/task.ts': poll('four hours for a task, a minute without its status', 'pve/task.test.ts'),
+  'lib/pve/task.ts': poll('four hours for a task, a minute without its status', 'unit/pve/task.test.ts'),
   'lib/pve/http/tickets.ts': deadline('the call’s deadline', PEERS),
   'lib/pve/http/transport.ts': deadline('the call’s deadline', PEERS),
   'lib/state/durable.ts': regular,
   'lib/state/events.ts': {
     limit: 'one byte of a file that is open',
     stop: 'ends at once',
-    tests: ['state/records.test.ts'],
+    tests: ['integration/state/records.test.ts'],
   },
   'lib/state/lock/lock.ts': {
     limit: '10 s, on pmxcfs 30 s; it is held for milliseconds',
     stop: 'ends soon',
-    tests: ['state/lock/lock.test.ts'],
+    tests: ['integration/state/lock/lock.test.ts'],
   },
   'lib/state/directory/mounts.ts': kernel,
   'lib/state/directory/pmxcfs.ts': {
@@ -267,13 +281,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/tell/notify/deliver.ts': deadline('10 s', PEERS),
   'lib/tell/notify/delayed-notices.ts': poll('a minute', SCENARIOS),
   'lib/tell/notify/mail.ts': deadline('10 s', PEERS),
-  'lib/util/undici.ts': { limit: 'those of its users', stop: 'theirs', tests: [PEERS] },
   'lib/lab/cli/demo.ts': poll('a minute in all', 'e2e/interrupt.test.ts'),
-  'scripts/dev/loader.ts': {
-    limit: 'its own bundle',
-    stop: 'ends at once',
-    tests: ['dev/loader.test.ts'],
-  },
   'lib/cli/commands/drift.ts': {
     limit: 'an inventory file that was just loaded',
     stop: 'ends at once',
@@ -294,7 +302,7 @@ function sources(): Map<string, string> {
   const files = names.filter(
     (name) =>
       name.endsWith('.ts') &&
-      !/^(lib\/lab\/(?!cli\/|control\/(client|runfile))|scripts\/(dev\/(?!loader)|package))/.test(name),
+      !/^(lib\/lab\/(?!cli\/|control\/(client|runfile))|scripts\/(dev\/|package))/.test(name),
   );
   return new Map(files.map((name) => [name, readFileSync(name, 'utf8')]));
 }

@@ -1,4 +1,5 @@
 /** Reads the replies to buttons from an ntfy server. Anybody may write to a reply topic, so nothing in it is trusted. */
+import { request } from 'undici';
 import * as z from 'zod';
 import { readSecret } from '../../../inventory/secrets.ts';
 import type { DeliverRuntime } from '../../../tell/notify/deliver.ts';
@@ -49,7 +50,6 @@ export async function callNtfy(
       ? {}
       : { authorization: `Bearer ${readSecret(via.token, runtime.env)}` };
   try {
-    const { request } = await import('../../../util/undici.ts');
     const dispatcher = await (via.tls === undefined
       ? runtime.httpDispatcher()
       : runtime.dispatcher(new URL(url).origin, via.tls));

@@ -20,6 +20,9 @@ import { toJson } from '../../../tell/formats/json.ts';
 import { drillLines, drillsMarkdown } from '../tell/drills.ts';
 import { buildReport, type Report } from '../tell/model.ts';
 import { printable } from '../../../util/text.ts';
+import { reportMarkdown } from '../tell/markdown.ts';
+import { reportPage } from '../tell/page.ts';
+import { reportMetrics } from '../tell/prometheus.ts';
 
 export const FORMATS = ['md', 'html', 'prometheus'] as const;
 type Format = (typeof FORMATS)[number];
@@ -97,10 +100,10 @@ export async function runReport(args: ReportArgs, invocation: Invocation): Promi
 async function formatted(made: Report, format: Format): Promise<string> {
   switch (format) {
     case 'md':
-      return (await import('../tell/markdown.ts')).reportMarkdown(made);
+      return reportMarkdown(made);
     case 'html':
-      return (await import('../tell/page.ts')).reportPage(made);
+      return reportPage(made);
     case 'prometheus':
-      return (await import('../tell/prometheus.ts')).reportMetrics(made);
+      return reportMetrics(made);
   }
 }
