@@ -161,14 +161,21 @@ export interface JsonFile<T> {
   readonly packed?: boolean;
 }
 
+interface Validated<T> {
+  readonly bytes: Buffer;
+  readonly data: T;
+  /** The data as JSON, from which a copy is made faster than by validating again. */
+  readonly json: string;
+}
+
 /**
  * A lowdb adapter for a JSON file that is validated on read and write. A file that can't be trusted is never replaced.
  */
 export class DurableJson<T> implements SyncAdapter<T> {
   readonly path: string;
   readonly #file: JsonFile<T>;
-  /** The bytes that were read or written last, and their data. */
-  #seen: { readonly bytes: Buffer; readonly data: T } | null = null;
+  /** The content that was read or written last. A run reads a file many times, and validates it only if it differs. */
+  #seen: Validated<T> | null = null;
 
   constructor(path: string, file: JsonFile<T>) {
     this.path = path;
@@ -177,23 +184,24 @@ export class DurableJson<T> implements SyncAdapter<T> {
 
   /** Reads the file; null when there is none. Throws StateError when it is corrupt, or has another version's format. */
   read(): T | null {
-    const bytes = readBytes(this.path);
-    return bytes === null ? null : this.#dataOf(bytes);
+    const copyOf: (json: string) => T = JSON.parse;
+    const content = this.#content();
+    return content === null ? null : copyOf(content.json);
   }
 
-  /**
-   * Reads the file for read-only callers. While its bytes are unchanged, they get the same frozen object: validating a
-   * large fleet's state takes 0.1 s, and a run reads it ten times.
-   */
+  /** Reads the file for read-only callers. While its bytes are unchanged, they get the same frozen object. */
   peek(): T | null {
+    return deepFreeze(this.#content()?.data ?? null);
+  }
+
+  #content(): Validated<T> | null {
     const bytes = readBytes(this.path);
     if (bytes === null) return null;
-    if (this.#seen?.bytes.equals(bytes) !== true) this.#seen = { bytes, data: this.#dataOf(bytes) };
-    return deepFreeze(this.#seen.data);
-  }
-
-  #dataOf(bytes: Buffer): T {
-    return this.#parse(this.#file.packed === true ? this.#unpacked(bytes) : bytes);
+    if (this.#seen?.bytes.equals(bytes) !== true) {
+      const data = this.#parse(this.#file.packed === true ? this.#unpacked(bytes) : bytes);
+      this.#seen = { bytes, data, json: JSON.stringify(data) };
+    }
+    return this.#seen;
   }
 
   /**
@@ -205,7 +213,7 @@ export class DurableJson<T> implements SyncAdapter<T> {
     const { what, indent = 2, packed = false } = this.#file;
     // For a packed file, the preceding read under the lock has checked the version.
     if (!packed) this.#refuseNewer(Number(HEAD.exec(readHead(this.path))?.[1]));
-    const checked = this.#check(data);
+    const checked = this.#file.schema.safeParse(data);
     if (!checked.success)
       throw new Error(`bug: invalid data for the ${what} at ${firstIssue(checked.error)}`);
     // The keys are now in the schema's order, so `version` comes first.
@@ -218,7 +226,7 @@ export class DurableJson<T> implements SyncAdapter<T> {
       );
     const bytes = packed ? gzipSync(plain) : plain;
     writeDurable(this.path, bytes, beforeReplace);
-    this.#seen = { bytes, data: checked.data };
+    this.#seen = { bytes, data: checked.data, json: short };
   }
 
   #unpacked(bytes: Buffer): Buffer {
@@ -246,13 +254,9 @@ export class DurableJson<T> implements SyncAdapter<T> {
           `${what} ${this.path} has format ${found}, which this version no longer reads (oldest supported: ${oldest}), and was left unchanged; ${this.#file.advice}`,
         );
     }
-    const checked = this.#check(parsed);
+    const checked = this.#file.schema.safeParse(parsed);
     if (!checked.success) throw this.#corrupt(firstIssue(checked.error), checked.error);
     return checked.data;
-  }
-
-  #check(data: unknown): z.ZodSafeParseResult<T> {
-    return this.#file.schema.safeParse(data, { jitless: true });
   }
 
   #refuseNewer(found: number): void {

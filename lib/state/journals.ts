@@ -7,7 +7,9 @@ import { DurableJson, fileFailure, readText } from './durable.ts';
 import { Operation } from '../model/operation.ts';
 import { createSubdirectory } from '../util/directory.ts';
 
-export function journalFile(path: string): DurableJson<Operation> {
+export type JournalFile = DurableJson<Operation>;
+
+export function journalFile(path: string): JournalFile {
   return new DurableJson(path, {
     schema: Operation,
     version: 2,
@@ -18,8 +20,9 @@ export function journalFile(path: string): DurableJson<Operation> {
   });
 }
 
-export function readJournal(path: string): Operation | null {
-  const found = journalFile(path).read();
+export function readJournal(file: JournalFile): Operation | null {
+  const { path } = file;
+  const found = file.read();
   if (found !== null && !path.endsWith(`/${found.id}.json`))
     throw new StateError(
       `operation journal ${path} belongs to another operation (${plainText(found.id, 80)}) and was left unchanged; move the file away`,
@@ -28,9 +31,9 @@ export function readJournal(path: string): Operation | null {
 }
 
 /** The operation in that file; null if it is still running, or the file is unreadable or missing. */
-export function readEndedJournal(path: string): Operation | null {
+export function readEndedJournal(file: JournalFile): Operation | null {
   try {
-    const op = readJournal(path);
+    const op = readJournal(file);
     return op === null || op.status === 'running' ? null : op;
   } catch (error) {
     if (!(error instanceof StateError)) throw error;

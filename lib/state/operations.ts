@@ -37,6 +37,7 @@ import {
   journalNames,
   createJournalDirectory,
   guestNameInJournal,
+  type JournalFile,
 } from './journals.ts';
 
 /** How many ended journals are kept as the audit trail. */
@@ -154,6 +155,14 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
   const { dir } = stateLocation(stateDir);
   const onCluster = isOnClusterFs(dir);
   const folder = join(dir, deps.folder ?? 'operations');
+  const files = new Map<string, JournalFile>();
+
+  /** Reuses each file's adapter, which knows the content that it has already validated. */
+  function fileAt(path: string): JournalFile {
+    const file = files.get(path) ?? journalFile(path);
+    files.set(path, file);
+    return file;
+  }
 
   function liveness(owner: Operation['lease']): Liveness {
     const seen = (deps.liveness ?? livenessOf)(owner);
@@ -170,7 +179,7 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
     for (const name of journalNames(folder)) {
       const path = join(folder, name);
       try {
-        const operation = wanted(path) ? readJournal(path) : null;
+        const operation = wanted(path) ? readJournal(fileAt(path)) : null;
         if (operation !== null) operations.push(operation);
       } catch (error) {
         if (!(error instanceof StateError)) throw error;
@@ -187,7 +196,7 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
   }
 
   function readOwn(op: Operation): Operation {
-    const found = readJournal(join(folder, `${op.id}.json`));
+    const found = readJournal(fileAt(join(folder, `${op.id}.json`)));
     if (found === null)
       throw new StateError(
         `the journal of operation ${op.id} of ${op.container} has disappeared from ${folder}, so this run stops; check in the cluster how far the operation got`,
@@ -209,7 +218,7 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
   function renew(op: Operation): void {
     withLockSync(dir, { clock }, (assertHeld) => {
       const renewed: Operation = { ...readOwnRunning(op), lease: ownLease() };
-      journalFile(join(folder, `${op.id}.json`)).write(renewed, assertHeld);
+      fileAt(join(folder, `${op.id}.json`)).write(renewed, assertHeld);
       op.lease = renewed.lease;
     });
   }
@@ -254,7 +263,7 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
       for (const wanted of [(op: Operation) => op.kind === 'reconcile', () => true])
         for (const name of others) {
           if (surplus <= 0) return;
-          const op = readEndedJournal(join(folder, name));
+          const op = readEndedJournal(fileAt(join(folder, name)));
           if (op === null || !wanted(op)) continue;
           rmSync(join(folder, name), { force: true });
           surplus -= 1;
@@ -281,7 +290,7 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
         const running = refuseSecond(draft);
         admit?.(running);
         const operation: Operation = { ...draft, lease: ownLease() };
-        journalFile(join(folder, `${draft.id}.json`)).write(operation, assertHeld);
+        fileAt(join(folder, `${draft.id}.json`)).write(operation, assertHeld);
         return operation;
       });
     },
@@ -292,7 +301,7 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
         if (before.status !== 'running' && op.status === 'running')
           throw new Error(`bug: attempt to restart the ended operation ${op.id}`);
         const lease = ownLease();
-        journalFile(join(folder, `${op.id}.json`)).write({ ...op, lease }, assertHeld);
+        fileAt(join(folder, `${op.id}.json`)).write({ ...op, lease }, assertHeld);
         op.lease = lease;
         if (op.status !== 'running') pruneEnded(op.id);
       });
@@ -303,7 +312,7 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
         throw new InputError(
           `"${id.slice(0, 80)}" is not an operation id; \`proxwarden status\` lists recent operations`,
         );
-      const found = readJournal(join(folder, `${id}.json`));
+      const found = readJournal(fileAt(join(folder, `${id}.json`)));
       if (found === null)
         throw new InputError(
           `operation ${id} was not found in ${folder}; \`proxwarden status\` lists recent operations`,
@@ -314,12 +323,12 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
       liveness(lease) === 'unknown' && !sameOwner(lease, self) && !isLeaseValid(lease, clock.now(), liveness),
     claim(op) {
       // Check without the lock first, so that a process that waits for a running owner doesn't contend for it.
-      const seen = readJournal(join(folder, `${op.id}.json`));
+      const seen = readJournal(fileAt(join(folder, `${op.id}.json`)));
       if (seen === null || seen.status !== 'running') return false;
       if (!sameOwner(seen.lease, self) && isLeaseValid(seen.lease, clock.now(), liveness)) return false;
       return withLockSync(dir, { clock }, (assertHeld) => {
         const path = join(folder, `${op.id}.json`);
-        const found = readJournal(path);
+        const found = readJournal(fileAt(path));
         if (found === null || found.status !== 'running') return false;
         if (!sameOwner(found.lease, self)) {
           if (isLeaseValid(found.lease, clock.now(), liveness)) return false;
@@ -327,7 +336,7 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
             return false;
         }
         const claimed: Operation = { ...found, lease: ownLease() };
-        journalFile(path).write(claimed, assertHeld);
+        fileAt(path).write(claimed, assertHeld);
         Object.assign(op, claimed);
         return true;
       });
@@ -335,9 +344,9 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
     seize(id, change) {
       withLockSync(dir, { clock }, (assertHeld) => {
         const path = join(folder, `${id}.json`);
-        const found = readJournal(path);
+        const found = readJournal(fileAt(path));
         if (found?.status === 'running')
-          journalFile(path).write({ ...change(found), lease: ownLease() }, assertHeld);
+          fileAt(path).write({ ...change(found), lease: ownLease() }, assertHeld);
       });
     },
     assertLease(op) {

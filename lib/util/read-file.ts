@@ -1,7 +1,8 @@
 /** Reads files safely, even if another user has replaced them with a different kind of file. */
 import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
 
-const CHUNK_BYTES = 65_536;
+/** For reads past the size that a file reports: it may be growing, or be in /proc. */
+const CHUNK_BYTES = 4000;
 
 /** The path is a pipe, a device or a directory. Reading it may block forever, or never end. */
 export class NotAFileError extends Error {
@@ -28,7 +29,8 @@ export function readRegularFile(
     if (!status.isFile()) throw new NotAFileError();
     const parts: Buffer[] = [];
     for (let remaining = most + 1; remaining > 0;) {
-      const part = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, remaining));
+      const expected = parts.length === 0 ? Math.max(status.size, CHUNK_BYTES) : CHUNK_BYTES;
+      const part = Buffer.allocUnsafe(Math.min(expected, remaining));
       const bytesRead = readSync(file, part, 0, part.length, null);
       if (bytesRead === 0) break;
       parts.push(part.subarray(0, bytesRead));

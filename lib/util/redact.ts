@@ -23,6 +23,12 @@ export function registerSecret(value: string): void {
     .toSorted((a, b) => b.length - a.length);
 }
 
+/** For a process that simulates many others in turn, where each secret would slow down all later ones. */
+export function forgetSecrets(): void {
+  forms.clear();
+  ordered = [];
+}
+
 /**
  * Base64 of the bytes at each of the three alignments they can have inside a longer text (as in `user:password`),
  * without the characters that depend on the neighbours; in both alphabets.

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { messageOf } from '../../lib/util/errors.ts';
+import { forgetSecrets } from '../../lib/util/redact.ts';
 import { Cluster } from '../real/cluster.ts';
 import { LAB_SITE, LabDriver } from '../real/lab-driver.ts';
 import { isOwnJob } from '../real/reset.ts';
@@ -34,6 +35,7 @@ for (const variant of await loadVariants(LAB_SITE)) {
     t.after(() => {
       if (process.env['SHOW'] !== undefined) console.log(driver.transcript.join('\n'));
       driver.close();
+      forgetSecrets();
     });
     try {
       await driver.clock.run(play(variant, driver, (kind, text) => driver.log(`${kind}: ${text}`)));

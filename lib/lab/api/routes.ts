@@ -60,13 +60,13 @@ function matchRoute(method: string, path: string): { route: Route; fromPath: Map
 }
 
 function matchSegments(segments: readonly string[], parts: readonly string[]): Map<string, string> | null {
+  if (segments.some((segment, index) => segment !== parts[index] && !segment.startsWith('{'))) return null;
   const fromPath = new Map<string, string>();
   for (const [index, segment] of segments.entries()) {
     const name = /^\{(\w+)\}$/.exec(segment)?.[1];
     // The slash in a volume id may come unescaped.
     const rest = name === 'volume' ? parts.slice(index).join('/') : parts[index];
     if (rest === undefined || rest === '') return null;
-    if (name === undefined && segment !== rest) return null;
     if (name !== undefined) fromPath.set(name, decodeURIComponent(rest));
     if (name === 'volume') return fromPath;
   }

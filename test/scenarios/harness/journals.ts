@@ -67,9 +67,15 @@ export function unlistedTransition(present: string, replacement: string): string
   return `the ${after.kind} of ${after.container} went from ${left} to ${entered} at step "${after.steps.at(-1)?.name ?? ''}"`;
 }
 
+/** Journals by their text. The rules read each one several times, and most have not changed. */
+const parsed = new Map<string, Operation | undefined>();
+
 function readOperation(path: string): Operation | undefined {
+  const text = readFileSync(path, 'utf8');
+  if (parsed.size > 200) parsed.clear();
   try {
-    return Operation.safeParse(JSON.parse(readFileSync(path, 'utf8'))).data;
+    if (!parsed.has(text)) parsed.set(text, Operation.safeParse(JSON.parse(text)).data);
+    return parsed.get(text);
   } catch (error) {
     if (error instanceof SyntaxError) return undefined;
     throw error;
