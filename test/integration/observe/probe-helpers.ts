@@ -1,7 +1,15 @@
 /** Loopback servers, certificates and throw-away scripts for the tests of probes and connections. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { networkInterfaces, tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,6 +22,8 @@ import type { ProbeSpec } from '../../../lib/model/inventory/probe.ts';
 import { runProbe } from '../../../lib/observe/checks/probe.ts';
 
 export const DAY_MS = 86_400_000;
+/** A limit that only ends a hung test, however busy the machine is. */
+export const HANG_MS = 30_000;
 
 /** Binds `server` to an ephemeral loopback port; ends it and its connections with the test. */
 export async function listen(t: TestContext, server: Server, host = '127.0.0.1'): Promise<number> {
@@ -149,13 +159,23 @@ export function pathWith(t: TestContext, ...programs: readonly string[]): string
 
 const PATH = '/usr/local/bin:/usr/bin:/bin';
 
-/** Runs a probe with the real clock and real processes; one attempt of 400 ms unless `common` says otherwise. */
+/** Runs a probe with real processes. `timesOutWhen`: its time is up as soon as this is true, instead of by the clock. */
 export function probe(
   spec: DistributiveOmit<ProbeSpec, 'label' | 'timeoutMs' | 'attempts'>,
-  common: { timeoutMs?: number; attempts?: number; path?: string; signal?: AbortSignal | undefined } = {},
+  common: {
+    timeoutMs?: number;
+    attempts?: number;
+    path?: string;
+    signal?: AbortSignal | undefined;
+    timesOutWhen?: () => boolean;
+  } = {},
 ): Promise<ProbeResult> {
-  const { timeoutMs = 400, attempts = 1, path = PATH, signal } = common;
-  const deps = { clock: systemClock, exec: execFile, path };
+  const { timeoutMs = HANG_MS, attempts = 1, path = PATH, signal, timesOutWhen } = common;
+  const clock =
+    timesOutWhen === undefined
+      ? systemClock
+      : { ...systemClock, sleep: () => eventually('the timeout', timesOutWhen) };
+  const deps = { clock, exec: execFile, path };
   return runProbe({ ...spec, label: 'the probe', timeoutMs, attempts }, deps, signal);
 }
 
@@ -170,8 +190,13 @@ export function lives(pid: number): boolean {
   }
 }
 
+/** Whether a script has written its line into the file. */
+export function isWritten(file: string): boolean {
+  return existsSync(file) && readFileSync(file, 'utf8').endsWith('\n');
+}
+
 /** Polls until `holds`; fails after `limitMs`, naming `what`. */
-export async function eventually(what: string, holds: () => boolean, limitMs = 2000): Promise<void> {
+export async function eventually(what: string, holds: () => boolean, limitMs = HANG_MS): Promise<void> {
   for (const start = Date.now(); Date.now() - start < limitMs; await systemClock.sleep(10))
     if (holds()) return;
   throw new Error(`${what}: not within ${limitMs} ms`);

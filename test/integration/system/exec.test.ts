@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { execFile } from '../../../lib/system/exec.ts';
 import type { ExecRequest } from '../../../lib/model/runtime.ts';
-import { eventually, lives, script, tempFolder } from '../observe/probe-helpers.ts';
+import { HANG_MS, isWritten, eventually, lives, script, tempFolder } from '../observe/probe-helpers.ts';
 
 const PATH = '/usr/local/bin:/usr/bin:/bin';
 
 function request(file: string, more: Partial<ExecRequest> = {}): ExecRequest {
-  return { file, args: [], env: { PATH }, stdin: '', timeoutMs: 5000, ...more };
+  return { file, args: [], env: { PATH }, stdin: '', timeoutMs: HANG_MS, ...more };
 }
 
 /** Runs an sh script, in which `$DIR` is the script's directory. */
@@ -18,11 +18,12 @@ function run(t: TestContext, body: string, more: Partial<ExecRequest> = {}) {
   return execFile(request(file, { env: { PATH, DIR: dir }, ...more }));
 }
 
-async function pidIn(file: string): Promise<number> {
-  await eventually(
-    `${file} has a process id`,
-    () => existsSync(file) && readFileSync(file, 'utf8').endsWith('\n'),
-  );
+/** Blocks this thread, so that no timeout fires before the script has got that far. */
+function pidIn(file: string): number {
+  for (const end = Date.now() + HANG_MS; !isWritten(file);) {
+    assert.ok(Date.now() < end, `${file} has no process id`);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5);
+  }
   return Number(readFileSync(file, 'utf8'));
 }
 
@@ -84,9 +85,9 @@ test('a child killed by a signal has no exit code but a reason', async (t) => {
 });
 
 test('a timeout kills the whole process group', async (t) => {
-  const { dir, file } = script(t, 'hook', 'sleep 60 & echo $! >"$DIR/pid"; echo begun; wait');
+  const { dir, file } = script(t, 'hook', 'echo begun; sleep 60 & echo $! >"$DIR/pid"; wait');
   const started = execFile(request(file, { env: { PATH, DIR: dir }, timeoutMs: 300 }));
-  const grandchild = await pidIn(join(dir, 'pid'));
+  const grandchild = pidIn(join(dir, 'pid'));
   const result = await started;
   assert.equal(result.exitCode, null);
   assert.equal(result.failure, 'timed out after 300 ms');
@@ -104,7 +105,7 @@ test('a child that closes its output but keeps running is awaited until the time
 test('a grandchild that keeps the pipes open after the exit is not waited for, nor killed', async (t) => {
   const { dir, file } = script(t, 'hook', 'sleep 60 & echo $! >"$DIR/pid"; echo out; exit 3');
   const result = await execFile(request(file, { env: { PATH, DIR: dir } }));
-  const grandchild = await pidIn(join(dir, 'pid'));
+  const grandchild = pidIn(join(dir, 'pid'));
   t.after(() => process.kill(grandchild));
   assert.deepEqual([result.exitCode, result.stdout, result.failure], [3, 'out\n', undefined]);
   assert.equal(lives(grandchild), true);
@@ -114,19 +115,20 @@ test('a grandchild that keeps the pipes open after the exit is not waited for, n
 test('SIGKILL ends a child that ignores SIGTERM', async (t) => {
   const { dir, file } = script(t, 'hook', `trap '' TERM; echo $$ >"$DIR/pid"; while :; do sleep 0.05; done`);
   const start = performance.now();
-  const result = await execFile(request(file, { env: { PATH, DIR: dir }, timeoutMs: 100 }));
+  const started = execFile(request(file, { env: { PATH, DIR: dir }, timeoutMs: 100 }));
+  const pid = pidIn(join(dir, 'pid'));
+  const result = await started;
   const took = performance.now() - start;
   assert.equal(result.failure, 'timed out after 100 ms');
   assert.ok(took >= 2000, `took ${took} ms`);
-  const pid = await pidIn(join(dir, 'pid'));
-  assert.equal(lives(pid), false);
+  await eventually('the child is gone', () => !lives(pid));
 });
 
 test('an abort kills the group and rejects with the reason', async (t) => {
   const { dir, file } = script(t, 'hook', 'sleep 60 & echo $! >"$DIR/pid"; wait');
   const controller = new AbortController();
   const started = execFile(request(file, { env: { PATH, DIR: dir }, signal: controller.signal }));
-  const grandchild = await pidIn(join(dir, 'pid'));
+  const grandchild = pidIn(join(dir, 'pid'));
   controller.abort(new Error('stop it'));
   await assert.rejects(started, { message: 'stop it' });
   await eventually('the grandchild is gone', () => !lives(grandchild));
@@ -145,7 +147,7 @@ test('a child that is stopped together with its parent has not failed', async (t
     const controller = new AbortController();
     const started = execFile(request(file, { env: { PATH, DIR: dir }, signal: controller.signal }));
     // systemd stops all processes at once, and the child may get the signal first.
-    const pid = await pidIn(join(dir, 'pid'));
+    const pid = pidIn(join(dir, 'pid'));
     process.kill(pid, 'SIGTERM');
     await eventually('the child has exited', () => !lives(pid));
     controller.abort(new Error('stopped by SIGTERM'));
@@ -153,7 +155,7 @@ test('a child that is stopped together with its parent has not failed', async (t
     // If another process kills the child, that still counts as a failure.
     rmSync(join(dir, 'pid'));
     const alone = execFile(request(file, { env: { PATH, DIR: dir }, signal: new AbortController().signal }));
-    process.kill(await pidIn(join(dir, 'pid')), 'SIGTERM');
+    process.kill(pidIn(join(dir, 'pid')), 'SIGTERM');
     assert.notEqual((await alone).exitCode, 0);
   }
 });

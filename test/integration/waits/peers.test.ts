@@ -33,14 +33,12 @@ import { deliver } from '../../../lib/tell/notify/deliver.ts';
 import { sendMail } from '../../../lib/tell/notify/mail.ts';
 import { ActBench } from '../act/bench.ts';
 import { temporaryFolder } from '../../unit/lab/sockets.ts';
-import { eventually, probe, script, silentPort } from '../observe/probe-helpers.ts';
+import { HANG_MS, eventually, probe, script, silentPort } from '../observe/probe-helpers.ts';
 import { client } from '../../unit/pve/harness.ts';
 import { password } from '../../secrets.ts';
 
-/** As short as possible, but longer than a normal response takes on a busy machine. */
+/** The limit for peers that never finish, so no test depends on anything happening within it. */
 const LIMIT_MS = 400;
-/** The time in which every wait has to end. A busy machine needs longer for everything. */
-const ENDS_WITHIN_MS = 15_000;
 /** The code's own limits, which are seconds long, pass this much faster. */
 const FASTER = 20;
 const began = performance.now();
@@ -146,7 +144,7 @@ const WAITS: readonly Wait[] = [
   {
     name: 'a login',
     head: HTTP_HEAD,
-    says: /returned no ticket within (3\d\d|400) ms|no (response|connection) within 400 ms/,
+    says: /returned no ticket within \d+ ms|no (response|connection) within 400 ms/,
     ask: ({ port, limitMs, signal }, t) => {
       const credentials = { kind: 'password', user: 'a@pve', password: env.PASSWORD } as const;
       const api = client([`http://127.0.0.1:${port}`], { timeoutMs: limitMs, credentials });
@@ -414,7 +412,7 @@ async function outcome(work: Promise<unknown>): Promise<string> {
 /** Asserts that the work ends within the time that every wait has. */
 async function inTime<T>(work: Promise<T>, name: string): Promise<T> {
   const late = new AbortController();
-  const timer = systemClock.sleep(ENDS_WITHIN_MS, late.signal).then(
+  const timer = systemClock.sleep(HANG_MS, late.signal).then(
     () => assert.fail(`${name} did not end`),
     () => undefined,
   );
@@ -436,7 +434,7 @@ describe('waits for a peer', { concurrency: 8 }, () => {
         // Limits that can be set use real time, and the code's own pass faster.
         const clock = /400 ms/.test(says.source) ? systemClock : fast;
         assert.match(await inTime(outcome(ask({ ...asked, clock }, t)), name), says);
-        await eventually('its connections are closed', () => place.open.size === 0, ENDS_WITHIN_MS);
+        await eventually('its connections are closed', () => place.open.size === 0);
       });
 
   for (const { name, ask } of WAITS)
@@ -455,7 +453,7 @@ describe('waits for a peer', { concurrency: 8 }, () => {
       const { dir, file } = script(
         t,
         'ping',
-        'sleep 30 & echo $! >"$(dirname "$0")/pid"; echo proxwarden: ended 0',
+        'sleep 60 & echo $! >"$(dirname "$0")/pid"; echo proxwarden: ended 0',
       );
       // This fping reports nothing for some hosts, so ping is used.
       for (const other of ['fping', 'ssh']) copyFileSync(file, join(dir, other));
@@ -464,7 +462,7 @@ describe('waits for a peer', { concurrency: 8 }, () => {
         program: file,
         folder: dir,
         signal: undefined,
-        limitMs: 20_000,
+        limitMs: 60_000,
         clock: systemClock,
       };
       assert.match(

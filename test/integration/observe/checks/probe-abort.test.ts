@@ -21,6 +21,6 @@ test('an abort leaves no pending connection', async (t) => {
     await eventually('it is under way', () => connecting() > before);
     controller.abort(new Error('enough'));
     await assert.rejects(running, { message: 'enough' });
-    await eventually(`nothing is left of ${spec.kind}`, () => connecting() === before, 1000);
+    await eventually(`nothing is left of ${spec.kind}`, () => connecting() === before);
   }
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createSocket } from 'node:dgram';
 import { test, type TestContext } from 'node:test';
 import { decode, encode, type Answer, type Packet } from 'dns-packet';
-import { closedPort, outerAddress, probe } from '../probe-helpers.ts';
+import { HANG_MS, closedPort, outerAddress, probe } from '../probe-helpers.ts';
 
 /** A UDP server on loopback; `reply` returns the bytes of a response, or null for none. */
 async function dnsServer(t: TestContext, reply: (query: Packet) => Buffer | null): Promise<number> {
@@ -25,7 +25,7 @@ function answer(query: Packet, rcode: number, answers: Answer[] = []): Buffer {
 }
 
 function ask(port: number, more: { name?: string; type?: 'A' | 'TXT' | 'SOA'; timeoutMs?: number } = {}) {
-  const { name = 'example.org', type = 'A', timeoutMs = 400 } = more;
+  const { name = 'example.org', type = 'A', timeoutMs = HANG_MS } = more;
   return probe({ kind: 'dns', server: '127.0.0.1', port, name, type }, { timeoutMs });
 }
 

@@ -5,10 +5,10 @@ import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { registerSecret } from '../../../../lib/util/redact.ts';
 import { tokenSecret } from '../../../secrets.ts';
-import { eventually, lives, pathWith, probe, script } from '../probe-helpers.ts';
+import { isWritten, eventually, lives, pathWith, probe, script } from '../probe-helpers.ts';
 
-function plugin(t: TestContext, body: string, timeoutMs = 1500) {
-  return probe({ kind: 'exec', path: script(t, 'check', body).file, args: ['-H', '$HOME'] }, { timeoutMs });
+function plugin(t: TestContext, body: string) {
+  return probe({ kind: 'exec', path: script(t, 'check', body).file, args: ['-H', '$HOME'] });
 }
 
 test('exec: follows the exit codes of monitoring plugins', async (t) => {
@@ -56,11 +56,11 @@ test('exec: no output, or only on standard error', async (t) => {
 
 test('exec: a plugin that hangs, is killed or does not exist', async (t) => {
   const { dir, file } = script(t, 'check', 'echo $$ >"${0%/*}/pid"; exec sleep 60');
-  const hanging = await probe({ kind: 'exec', path: file, args: [] }, { timeoutMs: 300 });
-  assert.deepEqual(
-    [hanging.ok, hanging.answered, hanging.reason],
-    [false, false, 'no response within 300 ms'],
+  const hanging = await probe(
+    { kind: 'exec', path: file, args: [] },
+    { timesOutWhen: () => isWritten(join(dir, 'pid')) },
   );
+  assert.deepEqual([hanging.ok, hanging.answered, hanging.reason], [false, false, 'no response within 30 s']);
   const pid = Number(readFileSync(join(dir, 'pid'), 'utf8'));
   await eventually('the plugin is gone', () => !lives(pid));
   assert.equal((await plugin(t, 'kill -KILL $$')).reason, 'killed by SIGKILL');
@@ -69,10 +69,10 @@ test('exec: a plugin that hangs, is killed or does not exist', async (t) => {
 });
 
 /** Runs a ping probe with `body` as the ping executable, where there is neither fping nor bash. */
-function ping(t: TestContext, body: string, more: { host?: string; timeoutMs?: number } = {}) {
+function ping(t: TestContext, body: string, more: { host?: string } = {}) {
   const { dir } = script(t, 'ping', body);
   const path = dir;
-  return probe({ kind: 'ping', host: more.host ?? '10.0.0.1' }, { path, timeoutMs: more.timeoutMs ?? 1500 });
+  return probe({ kind: 'ping', host: more.host ?? '10.0.0.1' }, { path });
 }
 
 test('ping: reports the latency from the reply', async (t) => {
@@ -86,7 +86,7 @@ test('ping: reports the latency from the reply', async (t) => {
 test('ping: gets only an address, so a name is resolved first', async (t) => {
   const show = 'for a; do printf "[%s]" "$a"; done >&2; echo " $LC_ALL" >&2; exit 2';
   const shown = await ping(t, show, { host: 'localhost' });
-  assert.match(shown.reason, /^ping failed: \[-n\]\[-c\]\[1\]\[-W\]\[2\]\[--\]\[(127\.0\.0\.1|::1)\] C$/);
+  assert.match(shown.reason, /^ping failed: \[-n\]\[-c\]\[1\]\[-W\]\[30\]\[--\]\[(127\.0\.0\.1|::1)\] C$/);
   const host = `-f; touch /tmp/x $(id) '".invalid`;
   const hostile = await ping(t, show, { host });
   assert.deepEqual([hostile.unknown, hostile.reason], [true, `name not found: ${host}`]);
@@ -95,7 +95,7 @@ test('ping: gets only an address, so a name is resolved first', async (t) => {
 test('ping: no reply', async (t) => {
   const lost = await ping(t, 'echo "1 packets transmitted, 0 received, 100% packet loss"; exit 1');
   assert.deepEqual([lost.ok, lost.answered, lost.latencyMs], [false, false, null]);
-  assert.equal(lost.reason, 'no response within 1.5 s');
+  assert.equal(lost.reason, 'no response within 30 s');
   for (const [output, reason] of [
     ['From 10.0.0.9 icmp_seq=1 Destination Host Unreachable', 'no route to host'],
     ['ping: connect: Network is unreachable', 'network unreachable'],
@@ -109,8 +109,11 @@ test('ping: no reply', async (t) => {
 test('ping: a hanging process is killed at the deadline, with its children', async (t) => {
   const { dir } = script(t, 'ping', `trap '' TERM; sleep 60 & echo $! >"\${0%/*}/pid"; wait`);
   const path = `${dir}:${pathWith(t, 'sleep')}`;
-  const result = await probe({ kind: 'ping', host: '10.0.0.1' }, { path, timeoutMs: 400 });
-  assert.deepEqual([result.ok, result.reason], [false, 'no response within 400 ms']);
+  const result = await probe(
+    { kind: 'ping', host: '10.0.0.1' },
+    { path, timesOutWhen: () => isWritten(join(dir, 'pid')) },
+  );
+  assert.deepEqual([result.ok, result.reason], [false, 'no response within 30 s']);
   assert.equal(existsSync(join(dir, 'pid')), true);
   const pid = Number(readFileSync(join(dir, 'pid'), 'utf8'));
   await eventually('ping is gone', () => !lives(pid));
@@ -118,7 +121,7 @@ test('ping: a hanging process is killed at the deadline, with its children', asy
 
 test('ping: not installed', async (t) => {
   const { dir } = script(t, 'other', '');
-  const result = await probe({ kind: 'ping', host: '10.0.0.1' }, { path: dir, timeoutMs: 1500 });
+  const result = await probe({ kind: 'ping', host: '10.0.0.1' }, { path: dir });
   assert.deepEqual(
     [result.ok, result.answered, result.reason],
     [false, false, 'ping not found (install iputils-ping)'],

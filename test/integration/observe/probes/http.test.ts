@@ -8,7 +8,16 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import type { Tls } from '../../../../lib/model/inventory/references.ts';
 import { temporaryFolder } from '../../../unit/lab/sockets.ts';
-import { DAY_MS, eventually, identity, listen, probe, rawServer, type Identity } from '../probe-helpers.ts';
+import {
+  HANG_MS,
+  DAY_MS,
+  eventually,
+  identity,
+  listen,
+  probe,
+  rawServer,
+  type Identity,
+} from '../probe-helpers.ts';
 
 interface Wanted {
   readonly status?: readonly (readonly [number, number])[];
@@ -20,7 +29,7 @@ interface Wanted {
 }
 
 function get(url: string, wanted: Wanted = {}) {
-  const { status = [[200, 399]], body, insecure = false, tls, method = 'GET', timeoutMs = 400 } = wanted;
+  const { status = [[200, 399]], body, insecure = false, tls, method = 'GET', timeoutMs = HANG_MS } = wanted;
   return probe({ kind: 'http', url, method, status, body, insecure, tls }, { timeoutMs });
 }
 
@@ -37,7 +46,7 @@ test('accepts only the certificate that the inventory names, and is inconclusive
   });
   const ca = (name: string): Tls => ({ kind: 'ca', path: join(dir, name) });
   // The check as a journal has it for a version that knows no `tls`.
-  const ask = (tls: Tls) => get(url, { tls, insecure: true, timeoutMs: 2000 });
+  const ask = (tls: Tls) => get(url, { tls, insecure: true });
   for (const tls of [pin(id.cert), ca('own.pem')]) assert.equal((await ask(tls)).ok, true);
   for (const [tls, reason] of [
     [pin(other.cert), /^its certificate fingerprint is .*, but the inventory pins /],
@@ -127,7 +136,7 @@ test('fails if the text is missing from the first MiB of the body', async (t) =>
     if (request.url === '/inside') return response.end(`${fill.slice(0, -4)}text${fill}`);
     return response.end(`${fill}text`);
   });
-  const wanted = { body: 'text', timeoutMs: 1500 };
+  const wanted = { body: 'text' };
   const short = await get(`${base}/short`, { body: 'Pi-hole' });
   assert.deepEqual(
     [short.ok, short.answered, short.reason],
@@ -147,7 +156,7 @@ test('a text that comes in pieces is found without waiting for the end', async (
     };
     next();
   });
-  const result = await get(base, { body: 'Pi-hole', timeoutMs: 1500 });
+  const result = await get(base, { body: 'Pi-hole' });
   assert.equal(result.ok, true, result.reason);
 });
 
@@ -166,7 +175,7 @@ test('servers that never finish run into the deadline, with a sign of life', asy
 
 test('endless headers are cut off', async (t) => {
   const url = await endless(t, 'HTTP/1.1 200 OK\r\n', `x-fill: ${'y'.repeat(8000)}\r\n`);
-  const result = await get(url, { timeoutMs: 1500 });
+  const result = await get(url);
   assert.deepEqual(
     [result.ok, result.answered, result.reason],
     [false, true, 'the response headers are too large'],
@@ -175,7 +184,7 @@ test('endless headers are cut off', async (t) => {
 
 test('an endless fast body stops at the limit, not at the deadline', async (t) => {
   const url = await endless(t, 'HTTP/1.1 200 OK\r\n\r\n', 'z'.repeat(200_000));
-  const result = await get(url, { body: 'never', timeoutMs: 1900 });
+  const result = await get(url, { body: 'never' });
   assert.equal(result.reason, 'body does not contain "never"');
   // Without a text to look for, the status is enough.
   assert.equal((await get(url)).ok, true);
