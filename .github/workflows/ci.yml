@@ -1,4 +1,4 @@
-# Runs .ci/run on every supported Node version.
+# Runs each part of .ci/run in a separate job. That script installs the newer Node.js versions itself.
 name: ci
 on:
   push:
@@ -19,12 +19,14 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: ['20.20', '22', '24']
+        part: [checks, unit, scenarios, smoke, integration, e2e, faults, programs, installed]
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with:
-          node-version: ${{ matrix.node }}
-      - run: bash .ci/run
+          node-version: '20.20'
+      - run: bash .ci/run "$PART"
+        env:
+          PART: ${{ matrix.part }}

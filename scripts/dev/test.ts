@@ -1,41 +1,26 @@
 /**
  * Bundles every test file (shared chunks, source maps) and runs them with Node's own test runner. Their output and
- * files are searched for secrets, and they stay on loopback (preload/). `npm test` runs all files but REST, `--rest`
- * runs those, and `--fast` leaves out SLOW as well. `npm test -- inventory decide` runs all files whose path contains
- * one of the words.
+ * files are searched for secrets, and they stay on loopback (preload/). With words, as in
+ * `npm test -- inventory decide`, it runs the files whose path contains one of them.
  */
 import { build } from 'esbuild';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { isBuilt, node } from './built.ts';
 
-function walk(dir: string): string[] {
-  return readdirSync(dir, { withFileTypes: true }).flatMap((e) =>
-    e.isDirectory() ? walk(join(dir, e.name)) : e.name.endsWith('.test.ts') ? [join(dir, e.name)] : [],
-  );
-}
+/** Each directory of test/ that contains test files is a tier. These run without words. */
+const DEFAULT_TIERS = ['unit', 'scenarios', 'smoke'];
+
 const words = process.argv.slice(2).filter((a) => !a.startsWith('-'));
-const rest = process.argv.includes('--rest');
-const fast = process.argv.includes('--fast');
-const flags = process.argv.slice(2).filter((a) => a.startsWith('-') && a !== '--rest' && a !== '--fast');
-/**
- * Files that test nothing without an extra dependency: sshd, curl, ping, a browser, ntfy, dpkg, network namespaces, or npm's
- * cache. In the other files, the few tests that need one are skipped if it is missing.
- */
-const REST =
-  /^test\/(act\/root-shell|drill\/(agent-check|isolated-checks)|shell\/check-vm-copy|ci\/release|e2e\/(deb|git-install|init-shapes|newcomer-installs)|phone\/ntfy|tell\/report\/page)\./;
-/** Skipped by `--fast`, which also runs only a sample of the scenarios and kill points (PROXWARDEN_TESTS). */
-const SLOW = [
-  /^test\/(ci|contract|fuzz|random|real|waits)\//,
-  /^test\/e2e\/(?!cli\.)/,
-  /^test\/(doctor\/(audit|faults|truth)|scenarios\/(batch|clusters|lost|overlap|own-time|rehearse|removal|runners|slow-api|standby-runners|two-copies|typed)|state\/(crowd|cut))\./,
-  /^test\/(act\/(backups|broken-disk|failover\/failover|original\/ha-guard|copy\/restore\/pct|run\/reconcile)|fence\/agent|cli\/init[\w-]*|security\/install|docs\/(runbook|commands))\./,
-];
-function isSelected(file: string): boolean {
-  if (words.length > 0) return words.some((word) => file.includes(word));
-  return REST.test(file) === rest && !(fast && SLOW.some((pattern) => pattern.test(file)));
-}
-const files = walk('test').filter(isSelected).toSorted();
+const flags = process.argv.slice(2).filter((a) => a.startsWith('-'));
+const allFiles = readdirSync('test', { recursive: true, encoding: 'utf8' })
+  .filter((path) => path.endsWith('.test.ts'))
+  .map((path) => join('test', path))
+  .toSorted();
+const tierOf = (file: string): string => file.split('/')[1] ?? '';
+const files = allFiles.filter((file) =>
+  words.length > 0 ? words.some((word) => file.includes(word)) : DEFAULT_TIERS.includes(tierOf(file)),
+);
 if (files.length === 0) {
   console.error(`no test file matches ${words.join(' ')}`);
   process.exit(2);
@@ -44,22 +29,13 @@ if (files.length === 0) {
  * The slowest test files, slowest first. Each gets a separate process, and they start first so that none is left
  * running alone at the end.
  */
-const LONGEST = [
-  'scenarios/scenarios',
-  'real/lab',
-  'faults/kill',
-  'state/cut',
-  'scenarios/typed',
-  'random/ordinary',
-  'random/random',
-  'random/year',
-  'scenarios/lost',
-].map((name) => `test/${name}.test.ts`);
+const LONGEST = ['scenarios/scenarios', 'faults/acceptance', 'faults/typed', 'faults/kill'].map(
+  (name) => `test/${name}.test.ts`,
+);
 /**
  * The other files run eight to a process, since each process needs half a second to load the program and longer to warm
- * up. Files in these directories are slower than the rest, and start earlier.
+ * up.
  */
-const LONG = /^test\/(scenarios|e2e|doctor|state|rules)\//;
 const TOGETHER = 8;
 const outdir = `.build/test-${process.pid}`;
 
@@ -68,7 +44,7 @@ function entries(): string[] {
   const groups = new Map<string, string[]>();
   for (const file of files) {
     const place = LONGEST.indexOf(file);
-    const folder = `${LONG.test(file) ? 'long' : 'short'}-${/^test\/([^/]+)\//.exec(file)?.[1] ?? 'top'}`;
+    const folder = dirname(file).split('/').slice(1, 3).join('-');
     const name = place === -1 ? folder : String(place);
     groups.set(name, [...(groups.get(name) ?? []), file]);
   }
@@ -124,6 +100,9 @@ function bundlePreload(): Promise<unknown> {
   });
 }
 
+/** Most objects of a scenario are short-lived, so more space for them saves garbage collections. */
+const YOUNG_GENERATION = ['--min-semi-space-size=64', '--max-semi-space-size=64'];
+
 /** Runs the bundled tests; returns the exit code. */
 async function run(): Promise<number> {
   const env = {
@@ -135,9 +114,8 @@ async function run(): Promise<number> {
     PROXWARDEN_BEYOND: beyond,
     // The process of each test file inherits this, and so do the processes that the tests start.
     NODE_OPTIONS: `--require ${JSON.stringify(preload)}`,
-    PROXWARDEN_TESTS: fast ? 'fast' : 'all',
   };
-  const how = ['--enable-source-maps', '--test', '--test-concurrency=4', ...flags];
+  const how = [...YOUNG_GENERATION, '--enable-source-maps', '--test', '--test-concurrency=4', ...flags];
   return node([...how, ...entries()], env);
 }
 
@@ -148,6 +126,8 @@ try {
   if (existsSync(counts)) console.log(`\ncovered:\n${readFileSync(counts, 'utf8')}`);
   failFor(leaks, 'secrets of tests have leaked');
   failFor(beyond, 'tests have tried to reach beyond loopback');
+  const leftOut = new Set(allFiles.filter((file) => !files.includes(file)).map(tierOf));
+  if (words.length === 0) console.log(`Not run: ${[...leftOut].join(', ')} (npm run test:all)`);
 } finally {
   rmSync(outdir, { recursive: true, force: true });
 }

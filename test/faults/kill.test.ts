@@ -27,7 +27,6 @@ const [PART = 1, PARTS = 1] = (process.env['KILL_PART'] ?? '1/1').split('/').map
 const WORD = process.env['KILL_STORY'] ?? '';
 const SEED = Number(process.env['KILL_SEED'] ?? '20261122');
 
-const FAST = process.env['PROXWARDEN_TESTS'] === 'fast';
 /** How many of the other stories `npm test` plays, and how many points of each. */
 const STORIES_DRAWN = 3;
 const POINTS_DRAWN = 2;
@@ -69,10 +68,6 @@ function chosen(): { index: number; name: string; choose: (points: readonly Poin
     }));
   const [first, ...others] = named;
   assert.ok(first !== undefined);
-  if (FAST)
-    return [
-      { ...first, choose: (points) => points.filter(hasChanged).filter(({ kind }) => kind !== 'write') },
-    ];
   return [
     {
       ...first,

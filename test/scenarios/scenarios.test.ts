@@ -28,7 +28,6 @@ function tell(): void {
     .map((entry) => entry.name)
     .filter((name) => only === undefined || only.some((word) => name.includes(word)))
     .toSorted();
-  const played = process.env['PROXWARDEN_TESTS'] === 'fast' ? [...onePerNumber(names)] : names;
   const workers = new Workers(import.meta.url);
   after(() => workers.close());
 
@@ -47,7 +46,7 @@ function tell(): void {
     // Number 32, killed at each journal step, is a matrix: test/faults/kill.test.ts.
     const missing = Array.from({ length: 50 }, (_, n) => n + 1).filter((n) => n !== 32 && !told.has(n));
     assert.deepEqual(missing, []);
-    count(t, `${played.length} of ${names.length} scenarios, which have all 50 of the list`);
+    count(t, `${names.length} scenarios, which have all 50 of the list`);
     const steps = names.map((name) => readFileSync(join(ROOT, name, 'steps.yaml'), 'utf8'));
     const several = steps.filter((text) => /^- (as \w+|cron on .*|'?run .* &'?)$/m.test(text));
     const onNodes = steps.filter((text) => text.includes('- cron on '));
@@ -58,7 +57,7 @@ function tell(): void {
   const recordings = new Recordings();
   const logs = new Map<string, string>();
   describe('scenarios', { concurrency: true }, () => {
-    for (const name of played)
+    for (const name of names)
       test(name, async () => {
         const { log, written } = await playOne(name);
         const { fresh, gone } = compare(name, written);
@@ -92,21 +91,4 @@ function tell(): void {
       `if the change is intended, run: SCENARIO=${name} RECORD=1 npm test -- scenarios/scenarios`,
     ].join('\n');
   }
-}
-
-/** The numbers of the list in the scenario's title. */
-function numbersOf(name: string): string[] {
-  const [title = ''] = readFileSync(join(ROOT, name, 'README.md'), 'utf8').split('\n');
-  return /\((\d+(?:, \d+)*)\)$/.exec(title)?.[1]?.split(', ') ?? [];
-}
-
-/** The story that all others vary, and for each other number the first scenario that has it. */
-function onePerNumber(names: readonly string[]): ReadonlySet<string> {
-  const told = new Set<string>();
-  const isNew = (name: string): boolean => {
-    const numbers = numbersOf(name).filter((number) => !told.has(number));
-    for (const number of numbers) told.add(number);
-    return numbers.length > 0;
-  };
-  return new Set(['node-dies', ...names].filter(isNew));
 }
