@@ -10,6 +10,7 @@ import { isUtf8, toAscii } from '../lib/tell/formats/ascii.ts';
 import { oneLine } from '../lib/util/text.ts';
 import { COMMANDS } from './commands.ts';
 import { openWaitLine } from '../lib/cli/terminal/wait-line.ts';
+import { FORWARDED_STOP, runSelfAs } from '../lib/system/as-user.ts';
 
 // A diagnostic report contains the whole environment, and so the secrets that `env:NAME` names.
 Object.assign(process.report, {
@@ -33,6 +34,7 @@ for (const name of ['SIGINT', 'SIGTERM'] as const)
     // A second Ctrl-C exits immediately, even if something hangs. The journal is already on disk.
     if (signals > 1) process.exit(128 + constants.signals[name]);
   });
+process.on(FORWARDED_STOP, () => controller.abort(new Error('stopped by a signal')));
 let unsaid = false;
 /**
  * Records that output could not be written. A closed pipe, as in `proxwarden check-and-failover | head -1`, is
@@ -82,6 +84,7 @@ void run(process.argv.slice(2), COMMANDS, {
   },
   signal: controller.signal,
   cwd: process.cwd(),
+  runAs: process.geteuid?.() === 0 ? runSelfAs : undefined,
 }).then(end);
 
 /** A callback instead of top-level `await`, since the bundle is CommonJS (build.mjs). */

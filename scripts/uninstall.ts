@@ -19,9 +19,14 @@ export const uninstall = defineCommand({
       .option('yes', {
         type: 'boolean',
         default: false,
-        describe: 'with --cluster: skip the confirmation prompt',
+        describe: 'skip all prompts',
       })
-      .example('$0 uninstall', 'remove the service; a running operation still finishes')
+      .option('force', {
+        type: 'boolean',
+        default: false,
+        describe: 'remove the service even if onboot cannot be restored, or an operation is unfinished',
+      })
+      .example('$0 uninstall', 'restore onboot, then remove the service')
       .example('$0 uninstall --cluster home', 'then remove the API user and token from the cluster'),
   run: (args, invocation) => runUninstall(args, invocation),
 });

@@ -5,6 +5,7 @@ import type { Runtime } from '../model/runtime.ts';
 import { printDryRun } from './terminal/print.ts';
 import type { Prompter } from './terminal/prompt.ts';
 import { shellWord } from '../util/text.ts';
+import type { runSelfAs } from '../system/as-user.ts';
 import type { Io } from './terminal/io.ts';
 
 export interface Invocation {
@@ -17,6 +18,8 @@ export interface Invocation {
   readonly words?: readonly string[] | undefined;
   /** Answers questions in place of a terminal, until the signal aborts. Scenarios use it. */
   readonly asker?: ((signal: AbortSignal) => Prompter) | undefined;
+  /** Runs a command line as another user. Only a process of root has it. */
+  readonly runAs?: typeof runSelfAs | undefined;
 }
 
 /** The command line, for the advice to run it on another host, which has its own directories. */
@@ -41,15 +44,16 @@ export interface CommandHelp {
 /** Loosens the argument type for the table of commands; yargs has checked the flags against the builder by then. */
 export function defineCommand<T>(command: Command<T>): RegisteredCommand {
   return {
-    register(yargs, { usage, describe }, invocation, done) {
+    register(yargs, { usage, describe }, invocation, dispatch) {
       return yargs.command<T>(
         usage,
         describe,
         (y) => command.flags(y),
-        async (args) => {
-          if (args['dryRun'] === true && args['quiet'] !== true) printDryRun(invocation.io);
-          done(await command.run(args, invocation));
-        },
+        (args) =>
+          dispatch(args, () => {
+            if (args['dryRun'] === true && args['quiet'] !== true) printDryRun(invocation.io);
+            return command.run(args, invocation);
+          }),
       );
     },
   };
@@ -60,6 +64,7 @@ export interface RegisteredCommand {
     yargs: Argv,
     help: CommandHelp,
     invocation: Invocation,
-    done: (code: ExitCode) => void,
+    /** Gets the parsed flags, and the function that runs the command in this process. */
+    dispatch: (flags: Readonly<Record<string, unknown>>, run: () => Promise<ExitCode>) => Promise<void>,
   ) => Argv;
 }

@@ -27,6 +27,7 @@ import { suggestFlag, toUsageError, UnknownFlagError, UsageError } from './argum
 import { closestMatch, InventoryError } from '../inventory/problems.ts';
 import type { Inventory } from '../model/inventory/inventory.ts';
 import { openInventory } from './session.ts';
+import { delegateToOwner } from './as-owner.ts';
 
 /** The bundler fills this in; sources that Node runs directly have none. */
 declare const PROXWARDEN_VERSION: string | undefined;
@@ -152,7 +153,11 @@ async function parseAndRun(
       throw toUsageError(message, words, { usage, takesPassword });
     });
   for (const [name, entry] of Object.entries(commands)) {
-    if (name === commandName) cli = (await entry.load()).register(cli, entry, invocation, (c) => (code = c));
+    if (name === commandName)
+      cli = (await entry.load()).register(cli, entry, invocation, async (flags, run) => {
+        // Setup commands need root's privileges, or use no state.
+        code = await ((entry.group === 'setup' ? null : delegateToOwner(flags, invocation)) ?? run());
+      });
     // Registering the other commands would only slow down every start.
     else if (words.includes(name))
       cli = cli.command(entry.usage, entry.describe, {}, () => {

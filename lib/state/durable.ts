@@ -14,6 +14,7 @@ import { plainText } from '../util/text.ts';
 import { replaceFile } from '../util/write-file.ts';
 import { CLUSTER_FS, isOnClusterFs, readFromCluster } from './directory/pmxcfs.ts';
 import { describeBadJson } from './json-position.ts';
+import { giveToOwner } from './directory/owner.ts';
 
 /** A readable reason and the next step for each file system error. */
 const REASONS: Readonly<Record<string, readonly [reason: string, advice: string]>> = {
@@ -82,7 +83,13 @@ export function fileFailure(
  */
 export function writeDurable(path: string, text: string | Buffer, beforeReplace?: () => void): void {
   try {
-    replaceFile(path, text, { mode: 0o600, beforeReplace });
+    replaceFile(path, text, {
+      mode: 0o600,
+      beforeReplace(temp) {
+        giveToOwner(temp);
+        beforeReplace?.();
+      },
+    });
   } catch (error) {
     throw fileFailure(path, `write ${path}`, error);
   }

@@ -1,6 +1,6 @@
 /** state.json: the data that persists between runs, stored with lowdb. Read without the lock, changed under it. */
 import { existsSync, lstatSync, type Stats } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { LowSync } from 'lowdb';
 import type { Clock } from '../util/clock.ts';
 import { errnoOf, InputError, StateError } from '../util/errors.ts';
@@ -11,7 +11,7 @@ import { withLock } from './lock/lock.ts';
 import { assertQuorum } from './directory/members.ts';
 import { emptyState, SYSTEM_AUTHOR } from '../model/state/empty-state.ts';
 import { State } from '../model/state/state.ts';
-import { becomeOwner } from './directory/owner.ts';
+import { giveToOwner } from './directory/owner.ts';
 import { assertSupportedFileSystem, assertOnClusterFs, stateLocation } from './directory/location.ts';
 import { createDirectory } from '../util/directory.ts';
 import { shellWord } from '../util/text.ts';
@@ -50,7 +50,7 @@ export function openState(dir: string, { clock }: { readonly clock: Clock }): St
     assertOnClusterFs(place);
     refuseLink(local);
     ensureStateDirectory(local);
-  } else becomeOwner(folder);
+  }
   ensureStateDirectory(folder);
   const file = stateFile(folder);
   const kinds = openKinds(folder);
@@ -154,7 +154,7 @@ function ensureStateDirectory(folder: string): void {
   const found = tryLstat(folder);
   if (found === undefined) {
     try {
-      createDirectory(folder, 0o700);
+      createForOwner(folder);
     } catch (error) {
       throw fileFailure(folder, `create the state directory ${folder}`, error);
     }
@@ -166,6 +166,12 @@ function ensureStateDirectory(folder: string): void {
     throw new InputError(
       `the state directory ${folder} is writable by other users (mode ${(found.mode & 0o777).toString(8)}), who could cause or prevent failovers; run \`chmod go-w ${shellWord(folder)}\``,
     );
+}
+
+function createForOwner(folder: string): void {
+  if (!existsSync(dirname(folder))) createForOwner(dirname(folder));
+  createDirectory(folder, 0o700);
+  giveToOwner(folder);
 }
 
 function tryLstat(folder: string): Stats | undefined {

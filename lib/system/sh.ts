@@ -43,6 +43,8 @@ export function sh({ env, timeoutMs, signal }: ShOptions): Sh {
     signal?.throwIfAborted();
     const run = $({
       env,
+      // The working directory may be root's home, which the state's owner cannot enter. So paths must be absolute.
+      cwd: '/',
       nothrow: true,
       quiet: true,
       // A separate process group, so that the command's children can be killed with it.

@@ -67,9 +67,7 @@ async function build(work: string): Promise<string> {
   await $`tar -xzf ${work}/proxwarden-*.tgz -C ${work}`;
   await $`mkdir -p ${lib}/inventory ${root}/usr/bin ${man} ${words} ${root}/usr/share/doc`;
 
-  // The package contains the program and the files that its lab copies. Code caches are valid only for the Node that
-  // created them.
-  await $`rm -f ${unpacked}/dist/*.cache`;
+  // The package contains the program and the files that its lab copies.
   await $`mv ${unpacked}/dist ${unpacked}/package.json ${lib}`;
   await $`cp -r ${unpacked}/inventory/example ${lib}/inventory`;
   await $`ln -s ../lib/proxwarden/dist/proxwarden.js ${root}/usr/bin/proxwarden`;
@@ -95,7 +93,6 @@ async function build(work: string): Promise<string> {
   await $`cp -r scripts/package/debian ${root}/DEBIAN`;
   await $`chmod -R u=rwX,go=rX ${root}`;
   await $`chmod 755 ${root}/DEBIAN/*`;
-  await $`chmod 644 ${root}/DEBIAN/triggers`;
   await $`find ${doc} -type f -exec chmod 644 {} +`;
   const size = (await $`du -sk --apparent-size ${root}/usr`).stdout;
   writeFileSync(join(root, 'DEBIAN', 'control'), control(version, size.split('\t', 1)[0] ?? ''));

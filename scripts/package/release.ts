@@ -14,8 +14,6 @@ const shown = $({ stdio: 'inherit' });
 
 /** Builds all release files in the directory `out`. `context` is an empty directory for docker. */
 async function build(version: string, out: string, context: string): Promise<void> {
-  // Code caches are valid only for the Node that created them.
-  await $`rm -f dist/*.cache`;
   // As `prepack` does, but without building again.
   await $`npm pkg delete scripts.prepare`;
   await $`npm pack --ignore-scripts --silent --pack-destination ${out}`;

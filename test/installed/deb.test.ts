@@ -37,17 +37,11 @@ test(
       files.filter((file) => !/^(DEBIAN|usr\/lib\/proxwarden|usr\/share)\//.test(file)),
       [],
     );
-    assert.ok(!files.some((file) => /\.(timer|service|cache)$/.test(file)));
+    assert.ok(!files.some((file) => /\.(timer|service)$/.test(file)));
     for (const script of ['postinst', 'prerm', 'postrm']) {
       assert.equal(statSync(join(root, 'DEBIAN', script)).mode & 0o777, 0o755);
       run('sh', '-n', join(root, 'DEBIAN', script));
     }
-    // The same commands as in postinst.
-    const dist = join(root, 'usr/lib/proxwarden/dist');
-    run(process.execPath, join(dist, 'code-cache.mjs'));
-    for (const file of ['start.js', 'status.js', 'quiet.js', 'schemas.js'])
-      assert.ok(existsSync(join(dist, `${file}.cache`)), file);
-    assert.equal(run(join(root, 'usr/bin/proxwarden'), '--version'), version);
     const doc = join(root, 'usr/share/doc/proxwarden');
     for (const page of [
       'README.md',

@@ -108,7 +108,6 @@ test(
     offers(assets, version);
     assert.match(readFileSync(asked, 'utf8'), new RegExp(`^gh release create v${version} --verify-tag`, 'm'));
     const tarball = join(assets, `proxwarden-${version}.tgz`);
-    assert.ok(!execFileSync('tar', ['-tzf', tarball], { encoding: 'utf8' }).includes('.cache'));
     // npm warns about install scripts at every installation.
     const manifest = execFileSync('tar', ['-xOzf', tarball, 'package/package.json'], { encoding: 'utf8' });
     assert.doesNotMatch(manifest, /"(preinstall|install|postinstall|prepare)":/);

@@ -31,6 +31,7 @@ import {
   ticketPath,
   type Holder,
 } from './tickets.ts';
+import { giveToOwner } from '../directory/owner.ts';
 
 /** How many times a lost race is retried immediately, before any wait. */
 const MAX_RACE_RETRIES = 5;
@@ -46,6 +47,7 @@ export function ticketLock(dir: string): Lock {
   try {
     // Parent directories are not created: a state directory that has vanished must not be recreated empty.
     createSubdirectory(folder, 0o700);
+    giveToOwner(folder);
   } catch (error) {
     throw fileFailure(folder, `acquire the lock in ${folder}`, error);
   }

@@ -261,12 +261,12 @@ test('a second install changes nothing, and uninstall removes only what install 
   const { mtimeMs, mode } = statSync(file);
   assert.equal(mode & 0o777, 0o644);
   writeFileSync(join(dir, 'other'), 'mine');
-  writeFileSync(join(state, 'state.json'), 'mine');
+  writeFileSync(join(state, 'notes'), 'mine');
   const second = await install();
   assert.deepEqual([second.code, second.stdout.includes('nothing to change')], [0, true]);
   assert.equal(statSync(file).mtimeMs, mtimeMs);
   assert.equal((await uninstall()).code, 0);
-  assert.deepEqual([readdirSync(dir), readdirSync(state)], [['other'], ['inventory.json', 'state.json']]);
+  assert.deepEqual([readdirSync(dir), readdirSync(state)], [['other'], ['inventory.json', 'notes']]);
   const again = await uninstall();
   assert.deepEqual([again.code, again.stdout.startsWith('ProxWarden is not installed')], [0, true]);
 });

@@ -1,8 +1,8 @@
 /** Tests the built command as a process: what it executes, contacts and prints. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { chmodSync, chownSync, mkdirSync, openSync, readFileSync, statSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { cpSync, chmodSync, chownSync, mkdirSync, openSync, readFileSync, statSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { COMMAND, proxwarden, told } from '../../e2e/stage.ts';
 import { inProcess } from '../../e2e/in-process.ts';
@@ -56,7 +56,10 @@ test(
     const dir = join(folder, 'state');
     mkdirSync(dir, { mode: 0o700 });
     chownSync(dir, 12_345, 12_345);
-    const ran = await proxwarden(['pause', '--state', dir]);
+    // That user may be unable to read the clone.
+    cpSync(dirname(COMMAND), join(folder, 'dist'), { recursive: true, dereference: true });
+    const bin = join(folder, 'dist', basename(COMMAND));
+    const ran = await proxwarden(['pause', '--state', dir], { bin, env: { NODE_OPTIONS: undefined } });
     assert.equal(ran.code, 0, told(ran));
     const { uid, gid } = statSync(join(dir, 'state.json'));
     assert.deepEqual([uid, gid], [12_345, 12_345]);

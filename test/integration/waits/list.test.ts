@@ -170,6 +170,16 @@ const WAITS: Readonly<Record<string, Listed>> = {
     stop: 'rejects with its reason',
     tests: ['unit/clock.test.ts'],
   },
+  'lib/system/as-user.ts': {
+    limit: 'those of the command that it runs',
+    stop: 'passes the signal on',
+    tests: ['integration/security/process.test.ts'],
+  },
+  'lib/features/setup/install/service-runs.ts': {
+    limit: '90 s',
+    stop: 'the sleep’s signal',
+    tests: ['installed/deb.test.ts'],
+  },
   'lib/system/detach.ts': {
     limit: 'the start of a process',
     stop: 'ends at once',

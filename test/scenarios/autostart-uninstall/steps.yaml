@@ -6,9 +6,12 @@
 - expect said /pct set 101 --onboot 1/
 - mend pve2
 - wait 20s
-- run uninstall --cron --dir no-service --yes
+- answer no
+- run uninstall --cron --dir no-service
 - expect onboot 101@pve1 on
+- run uninstall --cron --dir no-service --yes
 - expect onboot 102@pve2 off
+- cron
 - answer yes
 - run uninstall --cron --dir no-service
 - expect onboot 102@pve2 on

@@ -1,6 +1,5 @@
 /** `proxwarden install`: writes the systemd units or the cron file. */
 import { lstatSync, realpathSync } from 'node:fs';
-import { dirname, join } from 'node:path';
 import { parseSchedule, scheduleFromIntervals } from '../../../cli/run/repeat.ts';
 import type { Invocation } from '../../../cli/command.ts';
 import { printOut, printWarnings } from '../../../cli/terminal/print.ts';
@@ -19,7 +18,7 @@ import {
 import { awaitFirstPoll } from '../install/first-poll.ts';
 import { secretLocations } from '../install/secrets.ts';
 import { allowedPrograms } from '../../../inventory/resolve/programs.ts';
-import { checkedShell, uncheckedShell } from '../install/run.ts';
+import { checkedShell } from '../install/run.ts';
 import { isSystemdRunning, TIMER_UNIT } from '../install/systemd.ts';
 import { installWrapper } from '../install/wrapper.ts';
 import { SERVICE_DIRS } from '../../../system/service-paths.ts';
@@ -94,8 +93,6 @@ export async function runInstall(args: InstallArgs, invocation: Invocation): Pro
   if (own) {
     const missing = installWrapper(job);
     if (missing !== null) printWarnings(io, [missing]);
-    // The package may have been built with another Node version, whose code cache is useless here.
-    await uncheckedShell(runtime)`${job.node} ${join(dirname(job.program), 'code-cache.mjs')}`;
   }
   if (kind === 'systemd' && own && isSystemdRunning()) {
     const $ = checkedShell(runtime);

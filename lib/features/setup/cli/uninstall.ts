@@ -2,20 +2,21 @@
 import type { Invocation } from '../../../cli/command.ts';
 import { prompterFor } from '../../../cli/terminal/prompt.ts';
 import { printErr, printOut } from '../../../cli/terminal/print.ts';
-import { inventoryDir, stateDir, type CommonArgs } from '../../../cli/directories.ts';
+import { stateDir, type CommonArgs } from '../../../cli/directories.ts';
 import { openInventory } from '../../../cli/session.ts';
 import { uninstallFromCluster } from './uninstall-cluster.ts';
-import { existsSync } from 'node:fs';
-import { runAsOwner } from '../../../state/directory/owner.ts';
-import { EXIT, messageOf, rethrowUnlessExpected, type ExitCode } from '../../../util/errors.ts';
+import { BlockedError, EXIT, FailedError, InputError, type ExitCode } from '../../../util/errors.ts';
 import { removeWrapper } from '../install/wrapper.ts';
 import { removeManagedFile, managedFileStatus } from '../install/managed-files.ts';
-import { checkedShell } from '../install/run.ts';
+import { uncheckedShell, checkedShell } from '../install/run.ts';
 import { isSystemdRunning, TIMER_UNIT } from '../install/systemd.ts';
-import { SERVICE_DIRS, SERVICE_FILES } from '../../../system/service-paths.ts';
+import { installedDirs, SERVICE_DIRS, SERVICE_FILES } from '../../../system/service-paths.ts';
 import { toJson } from '../../../tell/formats/json.ts';
-import { restoreOnboot } from './restore-onboot.ts';
+import { forgetOnboot, printObstacles, type Obstacle, restoreOnboot } from './restore-onboot.ts';
+import type { SchedulerKind } from '../install/service-files.ts';
 import { kindOf } from './service-kind.ts';
+import { awaitLastRun, serviceEnvironment } from '../install/service-runs.ts';
+import { warnThatStateIsLocal } from '../../../cli/instances.ts';
 
 interface UninstallArgs extends CommonArgs {
   readonly systemd: boolean;
@@ -24,10 +25,11 @@ interface UninstallArgs extends CommonArgs {
   readonly cluster: string | undefined;
   readonly passwordFile: string | undefined;
   readonly yes: boolean;
+  readonly force: boolean;
 }
 
 export async function runUninstall(args: UninstallArgs, invocation: Invocation): Promise<ExitCode> {
-  const { io, runtime } = invocation;
+  const { io } = invocation;
   if (args.cluster !== undefined) {
     const removed = await uninstallFromCluster({
       cluster: args.cluster,
@@ -35,7 +37,10 @@ export async function runUninstall(args: UninstallArgs, invocation: Invocation):
       inventory: await openInventory(args, invocation),
       invocation,
       stateDir: stateDir(args, invocation),
-      beforeRemoval: () => restoreOnboot(args, invocation),
+      beforeRemoval: async () => {
+        const asker = args.yes ? null : prompterFor(invocation);
+        printObstacles(invocation, await restoreOnboot(args, invocation, { asker, partial: true }), true);
+      },
       asker: prompterFor(invocation),
       log: (text) => printErr(io, text),
     });
@@ -53,13 +58,25 @@ export async function runUninstall(args: UninstallArgs, invocation: Invocation):
   const there = SERVICE_FILES[kind].filter(
     (name) => managedFileStatus(dir, { name, text: '' }) !== 'missing',
   );
-  const live = kind === 'systemd' && args.dir === undefined && there.length > 0 && isSystemdRunning();
-  const $ = checkedShell(runtime);
-  if (live) await $`systemctl disable --now ${TIMER_UNIT}`;
-  for (const name of there) removeManagedFile(dir, { name });
+  const isOwn = args.dir === undefined && there.length > 0;
+  if (isOwn && process.geteuid?.() !== 0)
+    throw new InputError(`only root may write to ${dir}`, { hint: 'run the command with sudo' });
+  const service = {
+    dir,
+    files: there,
+    scheduler: isOwn && (kind === 'cron' || isSystemdRunning()) ? kind : null,
+  };
+  // The service's guests matter, whichever inventory the working directory or the environment selects.
+  const installed = isOwn ? installedDirs() : null;
+  const dirs = { inventory: args.inventory ?? installed?.inventory, state: args.state ?? installed?.state };
+  const env = { ...(isOwn ? serviceEnvironment() : {}), ...invocation.runtime.env };
+  await removeService(
+    service,
+    { ...args, ...dirs },
+    { ...invocation, runtime: { ...invocation.runtime, env } },
+  );
+  if (isOwn) await warnThatStateIsLocal({ ...args, ...dirs }, { ...invocation, words: ['uninstall'] });
   if (args.dir === undefined) removeWrapper();
-  if (live) await $`systemctl daemon-reload`;
-  await restoreOnbootIfPossible(args, invocation);
   if (args.json) io.out(toJson({ kind, dir, removed: there }));
   else
     printOut(
@@ -71,17 +88,55 @@ export async function runUninstall(args: UninstallArgs, invocation: Invocation):
   return EXIT.ok;
 }
 
-/** The service can be removed without an inventory, and while no node responds. */
-async function restoreOnbootIfPossible(args: UninstallArgs, invocation: Invocation): Promise<void> {
-  const state = stateDir(args, invocation);
-  if (!existsSync(inventoryDir(args, invocation)) || !existsSync(state)) return;
+interface Service {
+  readonly dir: string;
+  readonly files: readonly string[];
+  /** null: nothing runs these files. */
+  readonly scheduler: SchedulerKind | null;
+}
+
+/** Restores onboot first. If that fails, throws BlockedError, and leaves the service in place to start the guests. */
+async function removeService(
+  { dir, files, scheduler }: Service,
+  args: UninstallArgs,
+  invocation: Invocation,
+): Promise<void> {
+  const { runtime, signal } = invocation;
+  const $ = checkedShell(runtime);
+  const partial = args.force || files.length === 0;
+  const units = scheduler === 'systemd' ? files : [];
+  const hasTimer = units.includes(TIMER_UNIT);
+  const wasActive =
+    hasTimer && (await uncheckedShell(runtime)`systemctl is-active ${TIMER_UNIT}`).exitCode === 0;
+  let left: Obstacle[];
   try {
-    await runAsOwner(state, () => restoreOnboot(args, invocation));
+    // A run would turn onboot off again. Operations continue, and the timer stays enabled for the next boot.
+    if (units.length > 0) await $`systemctl stop ${units.toReversed()}`;
+    left = await restoreOnboot(args, invocation, {
+      asker: args.yes ? null : prompterFor(invocation),
+      partial,
+    });
+    printObstacles(invocation, left, partial);
+    if (left.length > 0 && !partial)
+      throw new BlockedError('the service was not removed, because guests might not start without it', {
+        hint: 'fix the causes above and try again, or run `proxwarden uninstall --force` and set onboot manually',
+      });
   } catch (error) {
-    rethrowUnlessExpected(error, invocation.signal);
-    printErr(
-      invocation.io,
-      `Guests with \`autostart: proxwarden\` may still have onboot=0 (${messageOf(error)}). Fix that, and run \`proxwarden uninstall\` again.`,
-    );
+    if (wasActive) await $`systemctl start ${TIMER_UNIT}`;
+    throw error;
   }
+  if (hasTimer) await $`systemctl disable --now ${TIMER_UNIT}`;
+  for (const name of files) removeManagedFile(dir, { name });
+  if (units.length > 0) await $`systemctl daemon-reload`;
+  if (scheduler === 'cron') {
+    const hasEnded = await awaitLastRun(stateDir(args, invocation), runtime.clock, signal);
+    const late = await restoreOnboot(args, invocation, { asker: null, partial: true, onlyKnown: true });
+    if (!hasEnded || late.length > left.length) {
+      printObstacles(invocation, late, true);
+      throw new FailedError('the service was removed, but its last run may have turned onboot off again', {
+        hint: 'run `proxwarden uninstall` again',
+      });
+    }
+  }
+  if (left.length === 0) await forgetOnboot(args, invocation);
 }

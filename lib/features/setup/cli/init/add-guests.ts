@@ -10,7 +10,6 @@ import { surveyCluster } from '../../observe/survey.ts';
 import { askYesNo } from '../../../../cli/terminal/prompt.ts';
 import { connectCluster } from '../../../../cli/connect.ts';
 import type { PveApi } from '../../../../pve/api.ts';
-import { runAsOwner } from '../../../../state/directory/owner.ts';
 import { openState } from '../../../../state/store.ts';
 import { chooseAddedStorages } from './backups/added-storages.ts';
 import { offerBackupJob } from './backups/backup-job.ts';
@@ -78,7 +77,7 @@ export async function addNewGuests(
       taken: Object.keys(guests),
       others: surveyed.cluster === null ? partnersOf(cluster.name, inventory) : [],
     });
-    const state = await readExistingState(context);
+    const state = readExistingState(context);
     const { asker } = context;
     const canBeRoot = asker !== null || flags.passwordFile !== undefined;
     const offer = {
@@ -124,10 +123,10 @@ function partnersOf(cluster: string, { guests }: Inventory): string[] {
 }
 
 /** Null: ProxWarden has not run here yet. */
-async function readExistingState({ stateDir, invocation }: InitContext): Promise<State | null> {
+function readExistingState({ stateDir, invocation }: InitContext): State | null {
   if (!existsSync(stateDir)) return null;
   const { clock } = invocation.runtime;
-  return runAsOwner(stateDir, () => Promise.resolve(openState(stateDir, { clock }).read()));
+  return openState(stateDir, { clock }).read();
 }
 
 /** The operator may have interrupted the first `init`, and be running it again to resume. */

@@ -9,7 +9,6 @@ import { onThisHost } from '../../../../cli/session.ts';
 import { loadInventory } from '../../../../inventory/load.ts';
 import type { Inventory } from '../../../../model/inventory/inventory.ts';
 import { findingBlock, groupedFindings } from '../../../doctor/tell/doctor.ts';
-import { runAsOwner } from '../../../../state/directory/owner.ts';
 import { groupBy } from '../../../../util/lists.ts';
 import { counted, listed } from '../../../../util/text.ts';
 import { askYesNo } from '../../../../cli/terminal/prompt.ts';
@@ -122,7 +121,7 @@ async function fixAndTest(
   );
   if (!isAgreed && !(await askOrDefault(context, 'Run the test restore now?', true))) return diagnosed;
   for (const name of names)
-    if ((await runAsOwner(context.stateDir, () => run(['drill', name]))) !== EXIT.ok)
+    if ((await run(['drill', name])) !== EXIT.ok)
       log(`To repeat the test restore, run \`proxwarden drill ${name}\`.`);
   return diagnoseSetup(context, added);
 }
@@ -133,7 +132,7 @@ async function diagnoseSetup(
 ): Promise<SetupDiagnosis> {
   const inventory = await onThisHost(loadInventory(dir, { env: invocation.runtime.env }), invocation);
   const input = { inventory, stateDir, cluster: undefined, only };
-  const found = await runAsOwner(stateDir, () => runDiagnosis(input, invocation));
+  const found = await runDiagnosis(input, invocation);
   return { ...found, inventory };
 }
 
@@ -166,8 +165,7 @@ async function offerFixes({ diagnosis }: SetupDiagnosis, { context, run }: Guide
   }
   if (fixes.size > 0) log('A test restore follows.');
   const isAgreed = fixes.size > 0 && (await askOrDefault(context, 'Fix this now?', true));
-  if (isAgreed)
-    for (const command of fixes) await runAsOwner(context.stateDir, () => run(command.split(' ').slice(1)));
+  if (isAgreed) for (const command of fixes) await run(command.split(' ').slice(1));
   if (unfixed.length > 0) {
     log('\nAction required (`proxwarden doctor` shows the fixes):');
     for (const line of new Set(unfixed)) log(line);
@@ -206,7 +204,7 @@ async function startMonitoring({ context, run, isLab }: GuidedSetup): Promise<Se
         : unmonitored('Fix the error above, then run', EXIT.failed);
   }
   context.log('\nPolling the guests once …');
-  const polled = await runAsOwner(context.stateDir, () => run(['check']));
+  const polled = await run(['check']);
   return unmonitored(
     isLab
       ? 'This looks like a lab, so poll them with `proxwarden check-and-failover`. If it is a real cluster, run'

@@ -18,7 +18,6 @@ import { zonesInUse } from '../../../observe/sdn-zones.ts';
 import type { OptionalRoles } from '../../../../../model/cluster/roles.ts';
 import type { PveApi } from '../../../../../pve/api.ts';
 import { registerSecret } from '../../../../../util/redact.ts';
-import { runAsOwner } from '../../../../../state/directory/owner.ts';
 import { groupBy } from '../../../../../util/lists.ts';
 import { listed, plainText } from '../../../../../util/text.ts';
 import { rewriteFile } from '../../../../../util/write-file.ts';
@@ -163,7 +162,7 @@ async function applyPlan(
   cluster: string,
   { invocation: { runtime, signal }, stateDir }: InitContext,
 ): Promise<string | null> {
-  await runAsOwner(stateDir, async () => recordCreatedResources(stateDir, runtime.clock, cluster, plan));
+  recordCreatedResources(stateDir, runtime.clock, cluster, plan);
   try {
     return await applyPrivilegePlan(plan, root, signal);
   } catch (error) {

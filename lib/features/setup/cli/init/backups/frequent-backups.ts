@@ -10,7 +10,6 @@ import { aclCommand } from '../../../../../model/cluster/roles.ts';
 import type { StorageDefinition } from '../../../../../model/cluster/storage.ts';
 import type { Inventory } from '../../../../../model/inventory/inventory.ts';
 import type { PveApi } from '../../../../../pve/api.ts';
-import { runAsOwner } from '../../../../../state/directory/owner.ts';
 import { toJson } from '../../../../../tell/formats/json.ts';
 import { wrapText } from '../../../../../tell/formats/wrap.ts';
 import {
@@ -53,7 +52,7 @@ export async function setUpFrequentBackups(context: InitContext, onlyPrints: boo
   if (inventory === null)
     throw new InputError('there is no inventory yet', { hint: 'run `proxwarden init`' });
   const input = { inventory, stateDir, cluster: undefined, only: undefined };
-  const { facts } = await runAsOwner(stateDir, () => runDiagnosis(input, invocation));
+  const { facts } = await runDiagnosis(input, invocation);
   const plan = planFrequentBackups(buildDoctorContext(inventory, facts));
   if (plan.gaining.length === 0) {
     for (const { name, why } of plan.leftOut) log(`${name} is left out: ${why}`);

@@ -1,0 +1,41 @@
+/** What `uninstall` needs to know about the runs of the installed service. */
+import { readdirSync, readFileSync } from 'node:fs';
+import { parseEnv } from 'node:util';
+import type { Clock } from '../../../util/clock.ts';
+import { errnoOf } from '../../../util/errors.ts';
+import { waitingFor } from '../../../util/waits.ts';
+import { ENVIRONMENT_FILE } from './service-files.ts';
+
+/** A run starts up to 10 s after the full minute, and lasts 55 s. */
+const LIMIT_S = 90;
+
+/** The variables that systemd gives the service, such as the token for `env:NAME`. */
+export function serviceEnvironment(): Readonly<Record<string, string | undefined>> {
+  return { ...parseEnv(readIfPossible(ENVIRONMENT_FILE)) };
+}
+
+/** Waits until no run uses this state directory, since cron has no command that stops one. false: one still does. */
+export async function awaitLastRun(state: string, clock: Clock, signal: AbortSignal): Promise<boolean> {
+  for (let waited = 0; waited < LIMIT_S; waited += 1) {
+    if (!isRunning(state)) return true;
+    await waitingFor('the last run of the service to end', clock.sleep(1000, signal));
+  }
+  return false;
+}
+
+/** Finds the shell that runs the line of the cron file. */
+function isRunning(state: string): boolean {
+  return readdirSync('/proc')
+    .filter((name) => /^\d+$/.test(name))
+    .map((pid) => readIfPossible(`/proc/${pid}/cmdline`))
+    .some((line) => line.includes("'check-and-failover'") && line.includes(`'--state' '${state}'`));
+}
+
+function readIfPossible(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (error) {
+    if (['ENOENT', 'ESRCH', 'EACCES', 'EPERM'].includes(errnoOf(error) ?? '')) return '';
+    throw error;
+  }
+}

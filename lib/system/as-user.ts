@@ -1,0 +1,71 @@
+/**
+ * Lets root run programs as another user. That takes a child process, since Debian's Node.js refuses to change its own
+ * user. setpriv (util-linux) starts it, since the `uid` option of `spawn` drops the supplementary groups.
+ */
+import { spawn } from 'node:child_process';
+import { realpathSync } from 'node:fs';
+import type { Runtime } from '../model/runtime.ts';
+import { EXIT, FailedError, InputError, type ExitCode } from '../util/errors.ts';
+import { sh } from './sh.ts';
+
+export interface User {
+  readonly uid: number;
+  readonly gid: number;
+}
+
+/**
+ * Passes an interruption on to the child. A terminal's SIGINT reaches both processes, so the child would take a
+ * forwarded SIGINT for a second Ctrl-C.
+ */
+export const FORWARDED_STOP = 'SIGUSR2';
+
+const $ = sh({ env: { PATH: '/usr/bin:/bin:/usr/sbin:/sbin', LC_ALL: 'C' }, timeoutMs: 60_000 });
+
+/**
+ * The words to put before a command so that it runs as `user`, and is killed when this process ends. The environment
+ * stays unchanged, including HOME. Throws FailedError.
+ */
+export async function asUser({ uid, gid }: User): Promise<[string, ...string[]]> {
+  const setpriv = (await $`sh -c ${'command -v setpriv'}`).stdout.trim();
+  if (setpriv === '')
+    throw new FailedError(`cannot switch to user ${uid}, because setpriv is missing`, {
+      hint: 'install util-linux, or run the command as that user',
+    });
+  const isKnown = (await $`id -un -- ${String(uid)}`).exitCode === 0;
+  const groups = isKnown ? '--init-groups' : '--clear-groups';
+  return [setpriv, `--reuid=${uid}`, `--regid=${gid}`, groups, '--pdeathsig=KILL', '--'];
+}
+
+/** Runs a command line of this program as `user`, on the same terminal. Throws InputError and FailedError. */
+export async function runSelfAs(
+  user: User,
+  args: readonly string[],
+  env: Runtime['env'],
+  signal: AbortSignal,
+): Promise<ExitCode> {
+  const [setpriv, ...flags] = await asUser(user);
+  const program = realpathSync(process.argv[1] ?? '');
+  const { exitCode, failure } = await $`${setpriv} ${flags} test -r ${program}`;
+  if (exitCode === 1)
+    throw new InputError(`this command runs as user ${user.uid}, who cannot read ${program}`, {
+      hint: 'move ProxWarden to a directory that all users can read, such as /opt',
+    });
+  if (failure !== null) throw new FailedError(`cannot switch to user ${user.uid}: ${failure}`);
+  signal.throwIfAborted();
+  const child = spawn(setpriv, [...flags, process.execPath, ...process.execArgv, program, ...args], {
+    stdio: 'inherit',
+    // Set as sudo would, so that pauses and confirmations name the operator.
+    env: { SUDO_USER: 'root', ...env },
+  });
+  signal.addEventListener('abort', () => child.kill(FORWARDED_STOP));
+  const end = await new Promise<number | string | null>((resolve) => {
+    child.once('error', ({ message }) => resolve(message));
+    child.once('exit', (code, killedBy) => resolve(code ?? killedBy));
+  });
+  const code = Object.values(EXIT).find((known) => known === end);
+  if (code !== undefined) return code;
+  signal.throwIfAborted();
+  throw new FailedError(`the command ended unexpectedly (${end ?? '?'})`, {
+    hint: 'run `proxwarden status`; the next run resumes any operation that had started',
+  });
+}

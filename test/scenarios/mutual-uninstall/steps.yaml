@@ -1,0 +1,29 @@
+- 'on pve1: cron'
+- cron on pve1 pve2, 2 times
+- join
+- kill pve1
+- cron on pve2, 3 times
+- join
+- as pve2
+- run fence confirm pve1
+- 'after /POST .*status\/start/: runner dies'
+- cron
+- run uninstall --cron --dir no-service --yes
+- expect said /is not finished/
+- expect not said /pct set 101/
+- expect onboot 10000101@pve2 off
+- cron
+- revive pve1
+- cron on pve1 pve2, 2 times
+- join
+- 'on pve2: run uninstall --cron --dir no-service --yes'
+- 'on pve1: cron 2'
+- expect onboot 10000101@pve2 on
+- expect onboot 102@pve2 on
+- 'on pve1: run uninstall --cron --dir no-service --yes'
+- expect onboot 101@pve1 off
+- reboot pve1
+- reboot pve2
+- wait 3m
+- expect running web on pve2
+- expect running db on pve2
