@@ -132,7 +132,7 @@ export async function runOnce(context: ActContext, options: RunOptions): Promise
     const ofPeer = new Set(last.decisions.filter(isLeftToPeer).map(({ container }) => container));
     if (mayDelete && options.only === undefined) {
       const isBusyOrHeld = (name: string): boolean => later.busy.has(name) || isHeld(name);
-      await removeRedundantCopies(context, (name) => isBusyOrHeld(name) || ofPeer.has(name));
+      await removeRedundantCopies(context, observation, (name) => isBusyOrHeld(name) || ofPeer.has(name));
       if (isQuietRun({ ...last, outcomes })) await releaseBackups(context, isBusyOrHeld);
     }
     await options.cleanUp(context, { observation, isHeld, mayDelete });
@@ -197,7 +197,6 @@ async function pollAndAct(
     signal,
     timeouts,
     only: options.only,
-    useCachedCopies: true,
   });
   const updatedState = options.dryRun
     ? state.read()

@@ -12,6 +12,8 @@ import { stateLocation } from '../state/directory/location.ts';
 import { isInventoryStored, storeInventory, readStoredInventory } from '../state/last-valid.ts';
 import { openState } from '../state/store.ts';
 import { buildFallbackInventory, lastValidSnapshot } from '../inventory/fallback.ts';
+import { copyOfKey } from '../decide/copies/names.ts';
+import { attemptsOf } from '../model/copies/abandoned-copy.ts';
 
 export interface RunDirs {
   /** The inventory and state directories, as specified but made absolute. */
@@ -80,11 +82,15 @@ export async function loadFallbackInventory(
 /** The locations of the copies in the state; null if it has no current copy. */
 function copyLocations(record: State['containers'][string] | undefined) {
   if (record?.current == null) return null;
-  const keys = [record.resting, record.running, record.onbootOff].flatMap((table) => Object.keys(table));
+  const { copies = [], line } = record.known ?? {};
+  // An original on a failed node is recorded only in the lineage line.
+  const replaced = line === undefined ? null : copyOfKey(line.supersedes, line.cluster);
   return [
     record.current,
-    ...(record.attempt === null ? [] : [record.attempt]),
-    ...keys.map((key) => {
+    ...copies,
+    ...(replaced === null ? [] : [replaced]),
+    ...attemptsOf(record),
+    ...Object.keys(record.onbootOff).map((key) => {
       const [cluster = '', node = ''] = key.split('/');
       return { cluster, node };
     }),

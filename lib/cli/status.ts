@@ -30,6 +30,7 @@ import { INTERNAL } from '../model/internal.ts';
 import { graceLines } from '../tell/views/grace-periods.ts';
 import { recordedArchives } from '../model/copies/kept-archive.ts';
 import { instanceStatus } from '../tell/views/instances.ts';
+import { runningTwice } from '../decide/copies/old-copies.ts';
 
 /** How many ended operations are listed, newest last. */
 const RECENT_OPERATIONS = 5;
@@ -75,6 +76,7 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
   const busy = new Set(cut.map(({ container }) => container));
   const ended = operations.list().operations.filter((o) => o.status !== 'running' && isSelected(o.container));
   const assessments = observation === null ? [] : assess(inventory, observation, state);
+  const twice = observation === null ? [] : runningTwice({ inventory, observation, state }, ended);
   return {
     at: now,
     lastRunAt: state.lastRunAt,
@@ -131,7 +133,7 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
     maintenance: maintenanceRows(state, observation),
     limits: { ...inventory.limits, withinHour: failoversWithinHour(state, now) },
     fenceConfirmed: state.fenceConfirmed,
-    problems,
+    problems: [...[...twice].flatMap(([name, text]) => (isSelected(name) ? [text] : [])), ...problems],
     [INTERNAL]: {
       instances: instanceStatus(inventory, assessments, observation),
       graceLines: graceLines({ inventory, state, nodes, busy, now }),

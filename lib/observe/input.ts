@@ -6,10 +6,7 @@ import type { State } from '../model/state/state.ts';
 import type { TimeoutCache } from './checks/timeout-cache.ts';
 
 export interface ObserveInput {
-  /**
-   * Skip reading copies that the state has cached as stopped or running. Nothing is started, stopped or deleted based
-   * on cached data.
-   */
+  /** Takes lineage lines from the state's cache. Only operations do this, for the guests that they do not act on. */
   readonly useCachedCopies?: boolean | undefined;
   readonly inventory: Inventory;
   readonly state: State;

@@ -4,10 +4,14 @@ import { copyName } from '../../decide/copies/names.ts';
 import { volumeBytes } from '../../model/cluster/guest-config.ts';
 import { formatSize } from '../../util/units.ts';
 import { LockedError, messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { whyMayHoldUniqueData } from '../copy/unique-data.ts';
 import type { ActContext } from '../operation/context.ts';
 import { deleteSupersededCopies, observeForCleanup } from './cleanup.ts';
+import { copiesOf } from '../../decide/copies/find-copies.ts';
+import { staysStopped } from '../../decide/copies/old-copies.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 
 const DAY_MS = 86_400_000;
 const REMINDER_INTERVAL_MS = 30 * DAY_MS;
@@ -18,20 +22,27 @@ const REMINDER_INTERVAL_MS = 30 * DAY_MS;
  */
 export async function removeRedundantCopies(
   context: ActContext,
+  observation: Observation,
   held: (name: string) => boolean,
 ): Promise<void> {
   const { inventory, runtime, state, reporter } = context;
   const now = runtime.clock.now();
   const { containers } = state.read();
-  const due = Object.values(inventory.guests).find(({ name, mode, cleanupMs }) => {
+  const due = Object.values(inventory.guests).find((guest) => {
+    const { name, mode, cleanupMs } = guest;
     const record = containers[name];
     if (mode !== 'protect' || cleanupMs == null || record === undefined || record.current === null)
       return false;
-    const { current, clearedAt, resting } = record;
-    const isOldEnough =
-      current.epoch > 0 && now - current.since >= cleanupMs && Object.keys(resting).length > 0;
+    const { current, clearedAt } = record;
+    const isOldEnough = current.epoch > 0 && now - current.since >= cleanupMs;
     return (
-      isOldEnough && now - (clearedAt ?? 0) >= DAY_MS && record.verdict?.kind === 'healthy' && !held(name)
+      isOldEnough &&
+      now - (clearedAt ?? 0) >= DAY_MS &&
+      record.verdict?.kind === 'healthy' &&
+      !held(name) &&
+      copiesOf(guest, observation, record).superseded.some((old) =>
+        staysStopped(detailOfCopy(observation, old)),
+      )
     );
   });
   if (due === undefined) return;

@@ -91,8 +91,7 @@ async function pollAndReport(args: RunArgs, given: Invocation, features: RunFeat
   const heartbeat: { begun?: Heartbeat } = {};
   const last: { broken: InventoryError | null } = { broken: null };
   const folder = stateLocation(runDirsOf(args, given).state).local;
-  const quickPolls =
-    pace === null || !isPlain(args) ? null : new QuickPoller(pace, { runtime, signal, folder });
+  const quickPolls = pace === null || !isPlain(args) ? null : new QuickPoller(pace, invocation, folder);
   const look = async (): Promise<IterationResult> => {
     const still = await quickPolls?.pollIfHealthy();
     if (still != null) return still;

@@ -14,6 +14,7 @@ import { statusList, statusRows } from '../../tell/views/status-table.ts';
 import { EXIT, type ExitCode } from '../../util/errors.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import type { CommonArgs } from '../directories.ts';
+import { runningTwice } from '../../decide/copies/old-copies.ts';
 
 interface CheckArgs extends CommonArgs {
   readonly names: readonly string[];
@@ -51,7 +52,9 @@ export async function runCheck(args: CheckArgs, invocation: Invocation): Promise
     const rows = statusRows(inventory, shown, observation, cut, now).filter(
       (r) => only?.has(r.container) ?? true,
     );
-    const problems = viewProblems({ inventory, observation, state: folded });
+    const poll = { inventory, observation, state: folded };
+    const twice = runningTwice(poll);
+    const problems = [...twice.values(), ...viewProblems(poll)];
     const endpoints = endpointProblems(observation);
     invocation.io.out(
       args.json
@@ -67,7 +70,7 @@ export async function runCheck(args: CheckArgs, invocation: Invocation): Promise
         : statusList(rows, invocation.io.columns),
     );
     printWarnings(invocation.io, [...pauseLines(folded, now), ...problems, ...endpoints]);
-    const verdicts = verdictExitCode(decisions);
+    const verdicts = twice.size > 0 ? EXIT.unhealthy : verdictExitCode(decisions);
     const code =
       verdicts === EXIT.ok && guestsInErrorState(folded, decisions).length > 0 ? EXIT.blocked : verdicts;
     return code === EXIT.ok && problems.length > 0 ? EXIT.inconclusive : code;

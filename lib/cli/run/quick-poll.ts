@@ -1,49 +1,71 @@
 /**
  * Performs quick polls between the runs of one command (`--for 55s --every 10s`). While all is healthy, checking the
- * services is enough. A full run follows once a minute, and as soon as a check fails.
+ * services and the old copies is enough. A full run follows once a minute, and as soon as either changes.
  */
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { guestsIfAllHealthy } from '../../decide/health/next-poll.ts';
 import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
-import type { Runtime } from '../../model/runtime.ts';
-import { allChecksPassQuickly } from '../../observe/checks/quick-poll.ts';
+import { guestsWithOldCopies, staysStopped } from '../../decide/copies/old-copies.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { Invocation } from '../command.ts';
+import { connectClusters } from '../connect.ts';
+import { allStayStopped, allChecksPassQuickly } from '../../observe/checks/quick-poll.ts';
 import { QUICK_POLL_WINDOW_MS, recordQuickPoll } from '../../state/last-poll.ts';
 import type { RepeatSchedule, IterationResult } from './repeat.ts';
 
+interface FullRun {
+  readonly at: number;
+  readonly run: IterationResult;
+  readonly inventory: Inventory;
+  readonly guests: readonly ProtectedGuest[];
+  readonly oldCopies: readonly Copy[];
+}
+
 export class QuickPoller {
   readonly #pace: RepeatSchedule;
-  readonly #runtime: Runtime;
-  readonly #signal: AbortSignal;
+  readonly #invocation: Invocation;
   readonly #folder: string;
-  #last: { readonly at: number; readonly run: IterationResult; readonly guests: ProtectedGuest[] } | null =
-    null;
+  #last: FullRun | null = null;
 
   /** `folder`: the directory for files that are local to this host. */
-  constructor(
-    pace: RepeatSchedule,
-    { runtime, signal, folder }: { runtime: Runtime; signal: AbortSignal; folder: string },
-  ) {
+  constructor(pace: RepeatSchedule, invocation: Invocation, folder: string) {
     this.#pace = pace;
+    this.#invocation = invocation;
     this.#folder = folder;
-    this.#runtime = runtime;
-    this.#signal = signal;
   }
 
   /** The result of the last run if it is still valid; null if a full run is needed. */
   async pollIfHealthy(): Promise<IterationResult | null> {
-    const { clock } = this.#runtime;
-    const startedAt = clock.now();
-    if (this.#last === null || startedAt + this.#pace.everyMs > this.#last.at + QUICK_POLL_WINDOW_MS)
-      return null;
-    if (!(await allChecksPassQuickly(this.#last.guests, this.#runtime, this.#signal))) return null;
+    const { runtime, signal } = this.#invocation;
+    const startedAt = runtime.clock.now();
+    const last = this.#last;
+    if (last === null || startedAt + this.#pace.everyMs > last.at + QUICK_POLL_WINDOW_MS) return null;
+    if (!(await allChecksPassQuickly(last.guests, runtime, signal))) return null;
+    if (!(await this.#oldCopiesStayStopped(last))) return null;
     recordQuickPoll(this.#folder, startedAt);
-    return this.#last.run;
+    return last.run;
   }
 
   /** Records a full run that started at `at`. */
   recordFullRun(at: number, run: IterationResult, inventory: Inventory, result: RunResult): void {
+    this.#last = null;
     const isQuiet = result.outcomes.length + result.findings.length + result.problems.length === 0;
     const guests = isQuiet ? guestsIfAllHealthy(inventory, result) : null;
-    this.#last = guests === null ? null : { at, run, guests };
+    if (guests === null) return;
+    const oldCopies = guestsWithOldCopies({ ...result, inventory }).flatMap(({ old }) => old);
+    if (oldCopies.every((copy) => staysStopped(detailOfCopy(result.observation, copy))))
+      this.#last = { at, run, inventory, guests, oldCopies };
+  }
+
+  /** No check reveals that an old copy was started, because either copy passes it. */
+  async #oldCopiesStayStopped({ inventory, oldCopies }: FullRun): Promise<boolean> {
+    if (oldCopies.length === 0) return true;
+    const apis = await connectClusters(inventory, this.#invocation, { lenient: true });
+    try {
+      return await allStayStopped(oldCopies, apis, this.#invocation.signal);
+    } finally {
+      await Promise.all([...apis.values()].map((api) => api.close()));
+    }
   }
 }

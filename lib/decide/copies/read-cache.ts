@@ -1,7 +1,6 @@
 /**
- * Caches copies that need not be read in every run: idle older copies (stopped, without onboot, marked as superseded),
- * and the current copy while it runs. A cached response stays valid for a while, as long as the lists that every run
- * reads show no change. So a guest costs no more API calls after a move than before. Pure.
+ * Decides whether a copy's cached lineage line is still valid: for a while, as long as the cluster's lists show no
+ * change. This spares an operation from reading the copies of all other guests. Polls never use the cache. Pure.
  */
 import { isHaSidOf } from '../../model/cluster/guest-kind.ts';
 import type { CachedCopy } from '../../model/state/state.ts';

@@ -21,7 +21,7 @@ import { Streak } from './streak.ts';
 import { PairCheck } from '../cluster/pair.ts';
 
 /**
- * A copy that need not be read in every run. Its node has reported its tags and its lineage line (null: an original has
+ * A copy that other guests' operations need not read. Its node has reported its tags and its lineage line (null: an original has
  * none).
  */
 export const CachedCopy = z.object({
@@ -118,7 +118,7 @@ export const GuestState = z.object({
     .default(null),
   /** By `cluster/node/vmid` of a copy: when its node last reported onboot=0. Copies with onboot=1 are absent. */
   onbootOff: z.record(z.string(), z.number()).default({}),
-  /** By `cluster/node/vmid`: older copies that need not be read in every run. */
+  /** By `cluster/node/vmid`: stopped older copies. Only a cache, which may lack any of them. */
   resting: z.record(z.string(), CachedCopy).default({}),
   /** The same for the current copy, by the same key; an original is never read in a run that finds it healthy. */
   running: z.record(z.string(), CachedCopy).default({}),

@@ -1,4 +1,9 @@
-/** Polls only the services, which is enough between two full runs. Does not query the clusters. */
+/** Polls only the services and the old copies, which is enough between two full runs. */
+import pLimit from 'p-limit';
+import { staysStopped } from '../../decide/copies/old-copies.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { PveReads } from '../../pve/api.ts';
+import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { probesPass } from '../../decide/health/verdict.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { ProbeSpec } from '../../model/inventory/probe.ts';
@@ -7,6 +12,8 @@ import { probeAll } from './probe-pool.ts';
 
 /** If a service takes longer than this, a full run checks it. */
 const QUICK_TIMEOUT_MS = 1_000;
+const READ_TIMEOUT_MS = 3_000;
+const PARALLEL_READS = 4;
 
 /** Whether all services pass their checks promptly and at the first attempt. Rejects when `signal` aborts. */
 export async function allChecksPassQuickly(
@@ -27,4 +34,24 @@ export async function allChecksPassQuickly(
 function withQuickTimeout(spec: ProbeSpec): ProbeSpec {
   if (spec.kind === 'exec') return spec;
   return { ...spec, attempts: 1, timeoutMs: Math.min(spec.timeoutMs, QUICK_TIMEOUT_MS) };
+}
+
+/** Whether their nodes report all these copies as stopped, with onboot=0. False if one cannot be read. */
+export async function allStayStopped(
+  copies: readonly Copy[],
+  apis: ReadonlyMap<string, PveReads>,
+  signal: AbortSignal,
+): Promise<boolean> {
+  let isUnchanged = true;
+  await pLimit(PARALLEL_READS).map(copies, async ({ cluster, node, vmid }) => {
+    if (!isUnchanged) return;
+    try {
+      const detail = await apis.get(cluster)?.guestDetail(node, vmid, { signal, timeoutMs: READ_TIMEOUT_MS });
+      if (!staysStopped(detail)) isUnchanged = false;
+    } catch (error) {
+      rethrowUnlessRequestFailed(error, signal);
+      isUnchanged = false;
+    }
+  });
+  return isUnchanged;
 }

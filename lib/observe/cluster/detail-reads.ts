@@ -16,7 +16,6 @@ import {
   viewsOf,
 } from '../../decide/copies/clusters-and-vmids.ts';
 import { homeOf } from '../../decide/copies/home.ts';
-import { isStoppedCacheValid, isRunningCacheValid } from '../../decide/copies/read-cache.ts';
 import { readDueBackups } from '../backups/due-backups.ts';
 import { mayBeBackupLock } from '../../model/cluster/backup-lock.ts';
 import { addBackupLocks } from '../backups/backup-locks.ts';
@@ -106,26 +105,16 @@ export function planDetailReads(input: ObserveInput, observation: Observation): 
     if (!unknown && current !== null) {
       const known = { ...current, readAt: identity.readAt };
       if (now - known.readAt > IDENTITY_STALE_MS) addTo(stale, current.cluster, known);
-      else if (current.epoch > 0 && !trouble) addTo(moved, current.cluster, known);
+      else if (current.epoch > 0 && !trouble && all.length === 1 && isSameVmid(current, guest))
+        addTo(moved, current.cluster, known);
     }
-    const useCached = input.useCachedCopies === true && !trouble && record.onbootBefore === undefined;
-    const isKnown = (cluster: string, ref: GuestView): boolean => {
-      const view = observation.clusters[cluster];
-      if (!useCached || view === undefined) return false;
-      const key = `${cluster}/${ref.node}/${ref.vmid}`;
-      const [rests, runs] = [record.resting[key], record.running[key]];
-      return (
-        (rests !== undefined && isStoppedCacheValid(rests, ref, view, now)) ||
-        (runs !== undefined && isRunningCacheValid(runs, ref, view, now))
-      );
-    };
     // Tags don't matter: a copy that has lost its tag is still a copy.
     for (const view of viewsOf(guest, observation, record))
       for (const ref of entriesOnCopyVmids(guest, view.cluster, view, {
         at: guestsAt,
         like: guestsInVmidFamily,
       }))
-        if (!isKnown(view.cluster, ref)) addTo(details, view.cluster, ref);
+        addTo(details, view.cluster, ref);
     // Another guest on the original's vmid may be replaced by a restore at any time.
     const homeView = observation.clusters[guest.cluster];
     if (homeView !== undefined && !all.some((copy) => isSameVmid(copy, guest)))
@@ -136,8 +125,9 @@ export function planDetailReads(input: ObserveInput, observation: Observation): 
         trouble ||
         unknown ||
         mayBeBackupLock(ref?.lock) ||
-        (copy === current && ref?.status === 'stopped') ||
-        (copy !== current && (ref === undefined || !isKnown(copy.cluster, ref)))
+        ref?.status === 'stopped' ||
+        copy !== current ||
+        all.length > 1
       )
         addTo(details, copy.cluster, copy);
       if (trouble || all.length > 1)
@@ -169,11 +159,10 @@ export function planDetailReads(input: ObserveInput, observation: Observation): 
       if (copy !== null) addTo(details, copy.cluster, copy);
   for (const [cluster, list] of stale)
     for (const entry of nextInTurn(list, STALE_READS_MIN)) addTo(details, cluster, entry);
-  // No list shows that a copy's notes were edited. Scheduled runs take turns, so that moves don't add to their cost.
+  // No list shows that a copy's notes were edited. A sole copy on the guest's own vmid is read in turn.
   for (const [cluster, list] of moved) {
     const readable = list.filter(({ node }) => apiResponds(observation.clusters[cluster], node));
-    for (const entry of nextInTurn(readable, input.useCachedCopies === true ? 1 : STALE_READS_MIN))
-      addTo(details, cluster, entry);
+    for (const entry of nextInTurn(readable, STALE_READS_MIN)) addTo(details, cluster, entry);
   }
   return { assessments, due, targets, details, troubled, failing, moving };
 }

@@ -5,7 +5,7 @@
 - cron 2
 - expect at most 1000 reads
 - cron
-- expect at most 14 reads
+- expect at most 24 reads
 - api PUT /nodes/pve3/lxc/1000101/config description=ask-before-updates
 - api PUT /nodes/pve3/lxc/1000102/config description=ask-before-updates
 - cron 2

@@ -28,7 +28,8 @@
 - cron
 - expect at most 9999 reads
 - cron
-- expect at most 20 reads
+# Four more for each of the ten copies.
+- expect at most 56 reads
 - kill pve3
 - cron 4
 - expect running web on pve2

@@ -137,7 +137,7 @@ function guestRow(guest: ReportGuest, at: number): string[] {
   const { week, month } = guest.averages;
   return [
     `**${escapeMarkdown(guest.container)}**${guest.mode === 'protect' ? '' : ` (${guest.mode} only)`}`,
-    `${guest.error === null ? `${guest.verdict}: ` : ''}${escapeMarkdown(guest.detail)}`,
+    `${guest.error === null ? `${guest.runsTwice === true ? 'running twice' : guest.verdict}: ` : ''}${escapeMarkdown(guest.detail)}`,
     escapeMarkdown(locationCell(guest)),
     `${latencyText(week.p50Ms)} / ${latencyText(week.p95Ms)}`,
     `${percentText(week.availability)} / ${percentText(month.availability)}`,

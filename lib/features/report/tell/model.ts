@@ -37,6 +37,7 @@ import { backupsOf, type Backup } from './backups.ts';
 import { outagesOf, type Outage } from './outages.ts';
 import { requiredActions, requiredActionTexts } from '../../../tell/views/action-required.ts';
 import { groupBy } from '../../../util/lists.ts';
+import { runningTwice } from '../../../decide/copies/old-copies.ts';
 
 /** How many operations are shown, the newest first. */
 const OPERATIONS = 20;
@@ -92,6 +93,8 @@ export interface Report {
 export interface ReportGuest extends Omit<StatusRow, 'cooldownUntil' | 'failoversWithinDay'> {
   readonly cluster: string;
   readonly current: Copy | null;
+  /** An old copy runs beside the current one. */
+  readonly runsTwice?: true;
   readonly averages: { readonly day: Averages; readonly week: Averages; readonly month: Averages };
   /** The figures of the last 30 days, oldest first; null if no run polled the guest. */
   readonly days: readonly { readonly date: string; readonly figures: DayFigures | null }[];
@@ -124,11 +127,14 @@ export function buildReport(input: ReportInput): Report {
   const fates = groupBy(looked?.diagnosis.consequences ?? [], ({ container }) => container);
   const done = historyOf(operations.filter((op) => within(op.container)));
   const past = pastOf(input, done);
-  const guests = rows.flatMap((row) => {
+  const observation = looked === null || looked.diagnosis.blind ? input.last : looked.facts.observation;
+  const twice = observation === null ? null : runningTwice({ inventory, state, observation }, operations);
+  const guests = rows.flatMap((row): ReportGuest[] => {
     const guest = inventory.guests[row.container];
     if (guest === undefined) return [];
     const { name } = guest;
-    return [guestOf(row, guest, input, backups.get(name), fates.get(name) ?? [], past(name))];
+    const shown = guestOf(row, guest, input, backups.get(name), fates.get(name) ?? [], past(name));
+    return [twice?.has(name) === true ? { ...shown, runsTwice: true } : shown];
   });
   const intervals = guests.map((c) => inventory.guests[c.container]?.intervalMs ?? 0);
   const stale =
@@ -140,7 +146,7 @@ export function buildReport(input: ReportInput): Report {
     looked: looked !== null,
     blind: looked?.diagnosis.blind ?? false,
     paused: state.paused,
-    notices: noticesOf(input, stale),
+    notices: [...guests.flatMap(({ container }) => twice?.get(container) ?? []), ...noticesOf(input, stale)],
     nodes: nodesOf(input),
     containers: guests.toSorted(
       (a, b) => rankOf(a) - rankOf(b) || priorityOf(inventory, a) - priorityOf(inventory, b),
@@ -292,8 +298,8 @@ const RANKS: Readonly<Record<string, number>> = {
 };
 
 /** The sort rank of a guest. Those with problems come first. */
-function rankOf({ error, verdict }: ReportGuest): number {
-  return error === null ? (RANKS[verdict] ?? 4) : 0;
+function rankOf({ error, verdict, runsTwice }: ReportGuest): number {
+  return error === null && runsTwice !== true ? (RANKS[verdict] ?? 4) : 0;
 }
 
 function priorityOf({ guests }: Inventory, { container }: ReportGuest): number {

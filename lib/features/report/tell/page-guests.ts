@@ -46,7 +46,8 @@ function stateOf(guest: ReportGuest): Value {
     current === null
       ? locationCell(guest)
       : `${current.cluster === cluster ? '' : `${current.cluster}/`}${current.node}, ${guestLabel(current)}`;
-  return html`${badge(error === null ? (VERDICTS[verdict] ?? 'warn') : 'bad', error === null ? verdict : 'error state')}
+  const fault = guest.runsTwice === true ? 'running twice' : error === null ? null : 'error state';
+  return html`${fault === null ? badge(VERDICTS[verdict] ?? 'warn', verdict) : badge('bad', fault)}
     ${place}<span class="sub">${detail}</span>`;
 }
 

@@ -7,6 +7,7 @@ import type { Severity } from './components.ts';
 /** The overall state as one color. `mute`: the current state is unknown. */
 export function stateOf({ containers, nodes, looked, blind, stale, paused }: Report): Severity {
   if (blind || (stale && !looked)) return 'mute';
+  if (containers.some((c) => c.runsTwice === true)) return 'bad';
   const left = containers.filter((c) => c.maintenance === null);
   if (left.some((c) => c.error !== null || c.verdict === 'unhealthy')) return 'bad';
   const doubtful =
@@ -21,7 +22,8 @@ const MAX_NAMED_NODES = 3;
 /** The headline: `all 12 guests healthy`, `pve1 offline, 10 of 12 guests healthy, 1 requires action`. */
 export function headline({ containers, nodes, lastRunAt, looked }: Report): string {
   const { length } = containers;
-  const healthy = containers.filter((c) => c.verdict === 'healthy').length;
+  const healthy = containers.filter((c) => c.verdict === 'healthy' && c.runsTwice !== true).length;
+  const twice = containers.filter((c) => c.runsTwice === true).length;
   const waiting = containers.filter((c) => c.error !== null).length;
   if (length === 0) return 'the inventory is empty';
   if (lastRunAt === null && !looked) return 'no runs yet';
@@ -30,6 +32,7 @@ export function headline({ containers, nodes, lastRunAt, looked }: Report): stri
   const offline = nodes.filter(({ state }) => state === 'offline').map(({ node }) => node);
   const named = offline.length > MAX_NAMED_NODES ? counted(offline.length, 'node') : listed(offline);
   return [
+    ...(twice === 0 ? [] : [`${counted(twice, 'guest')} running twice`]),
     ...(offline.length === 0 ? [] : [`${named} offline`]),
     text,
     ...(waiting === 0 ? [] : [`${waiting} ${waiting === 1 ? 'requires' : 'require'} action`]),

@@ -115,6 +115,7 @@ test('the overall color is red for failures, amber for warnings, and gray if the
   const cases: readonly (readonly [Parameters<typeof stateOf>[0], string])[] = [
     [report, 'bad'],
     [well, 'ok'],
+    [{ ...well, containers: [{ ...dns, runsTwice: true, maintenance: 'by anna' }] }, 'bad'],
     [{ ...well, containers: [maintenance] }, 'ok'],
     [{ ...well, containers: [{ ...dns, verdict: 'unknown' }] }, 'warn'],
     [{ ...well, paused: { since: 0, until: null, by: 'anna', reason: '' } }, 'warn'],

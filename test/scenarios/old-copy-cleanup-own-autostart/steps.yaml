@@ -1,0 +1,14 @@
+- default output
+- cron
+- run failover web --planned --to pve2
+- run failover web --planned --to pve3
+- cron
+- wait 167h
+- run backup web
+- cron
+- expect vmid 101 on pve1
+- wait 2h
+- cron 3
+- expect no vmid 101
+- expect no vmid 1000101
+- expect running web on pve3

@@ -1,0 +1,10 @@
+- default output
+- cron
+- run failover web --planned --to pve3
+- cron 3
+- api PUT /nodes/pve1/lxc/101/config onboot=1
+- cron
+- expect onboot 101 off
+- reboot pve1
+- cron 3
+- expect running web on pve3

@@ -1,0 +1,23 @@
+- default output
+- cron
+- run failover web --planned --to pve3
+- cron 3
+- 'in 75s: api PUT /nodes/pve1/lxc/101/config onboot=1 description=Terraform tags=terraform'
+- cron 1 --for 55s
+- expect onboot 101 off
+- two copies may run
+- 'in 15s: start 101 by hand'
+- cron 1 --for 55s
+- expect running web on pve3
+- expect two copies for 1s to 15s
+- start 101 by hand
+- run check
+- expect exit 3
+- run status
+- expect said /web is running twice/
+- run report --format html --out page.html
+- expect said /web is running twice/
+- cron
+- expect running web on pve3
+- run report --offline --format html --out page.html
+- expect not said /running twice/
