@@ -33,8 +33,41 @@ export async function viewOfSurvivor(
   const [survivorEndpoint, second] = unreachableView.endpoints.filter(({ ok }) => ok);
   if (second !== undefined) return { ...unreachableView, problems: partitionProblems(unreachableView) };
   if (survivorEndpoint === undefined) return viewOfLoneBootedNode(unreachableView, deps, context.state);
-  if (deps.cluster.lowerVotes === undefined) return unreachableView;
+  if (deps.cluster.lowerVotes === undefined)
+    return withManualSteps(unreachableView, survivorEndpoint, deps, context.state);
   return viewThroughSurvivor(unreachableView, survivorEndpoint.endpoint, deps, context);
+}
+
+/**
+ * Without `lowerVotes`, the operator lowers them. The command is named only for a node that was part of the last quorum
+ * and has not booted since, because any other could start guests from outdated configs.
+ */
+async function withManualSteps(
+  view: ClusterView,
+  { endpoint, node }: ClusterView['endpoints'][number],
+  { api, runtime, signal }: ViewDeps,
+  { clusters, lastSeenOnline }: State,
+): Promise<ClusterView> {
+  const [other, third] = (clusters[view.cluster]?.nodes ?? []).filter(({ name }) => name !== node);
+  if (node === null || other === undefined || third !== undefined) return view;
+  if (view.endpoints.some(({ ok, silent }) => !ok && silent !== true)) return view;
+  const seenAt = (name: string): number => lastSeenOnline[`${view.cluster}/${name}`] ?? 0;
+  if (seenAt(node) < seenAt(other.name)) return view;
+  const options = { signal, timeoutMs: NODE_DEADLINE_MS };
+  api.useEndpoint(endpoint);
+  try {
+    const [bootedAt, time, device] = await Promise.all([
+      api.inspect.bootedAt(node, options),
+      api.inspect.nodeTime(node, options),
+      api.inspect.qdevice(options),
+    ]);
+    if (device !== null || time - bootedAt <= runtime.clock.now() - seenAt(node)) return view;
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, signal);
+    return view;
+  }
+  const steps = `If ${other.name} has failed, pull its power cord, then run \`pvecm expected 1\` on ${node}`;
+  return { ...view, problems: [`${node} has no quorum without ${other.name}. ${steps}`] };
 }
 
 /**

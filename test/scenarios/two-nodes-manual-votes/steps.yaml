@@ -1,0 +1,20 @@
+- default output
+- cron
+- kill pve1
+- cron
+- expect said /pull its power cord, then run `pvecm expected 1` on pve2/
+- reboot pve2
+- wait 5m
+- cron
+- expect not said /pvecm expected/
+- revive pve1
+- wait 1m
+- cron
+- cut pve1
+- wait 20s
+- pvecm expected 1 on pve2
+- cron
+- kill pve2
+- mend pve1
+- cron
+- expect not said /pvecm expected/
