@@ -171,6 +171,12 @@ export const COMMANDS: Commands = {
     describe: 'check the inventory offline',
     load: async () => (await import('./validate.ts')).validate,
   },
+  sync: {
+    group: 'setup',
+    usage: 'sync',
+    describe: 'update the inventory from git, if the new commit is valid',
+    load: async () => (await import('./sync.ts')).sync,
+  },
   install: {
     group: 'setup',
     usage: 'install',

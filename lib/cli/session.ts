@@ -29,6 +29,7 @@ import { recordEvents, toEventRecord } from './event-log.ts';
 import { printWarnings } from './terminal/print.ts';
 import { plainText } from '../util/text.ts';
 import { getOwn } from '../util/lists.ts';
+import { withPinnedFiles } from '../inventory/pin-files.ts';
 
 /** Loads the inventory, from the cache if possible. Rejects with InventoryError. */
 export async function openInventory(args: CommonArgs, invocation: Invocation): Promise<Inventory> {
@@ -136,12 +137,13 @@ export async function openSession(
   invocation: Invocation,
   options: { steps?: boolean; lenient?: boolean; despiteBroken?: boolean; quiet?: boolean } = {},
 ): Promise<Session> {
-  const { runtime, io, signal } = invocation;
+  const { io, signal } = invocation;
   const { saveCache, broken, opened, ...loaded } =
     options.despiteBroken === true
       ? await openEffectiveInventory(args, invocation)
       : { ...(await openInventoryFromArgs(args, invocation)), broken: null, opened: null };
   const inventory = await onThisHost(loaded.inventory, invocation);
+  const runtime = withPinnedFiles(invocation.runtime, inventory);
   // Runs report the whole problem at their end.
   if (options.steps !== true) warnIfBroken(broken, invocation);
   // This is not in openInventory, since a checkout that is only validated may belong to anybody.
@@ -203,7 +205,7 @@ export async function openSession(
     },
     end: () => screen.end(),
   };
-  const clients = await connectClusters(inventory, invocation, { lenient: options.lenient ?? false });
+  const clients = await connectClusters(inventory, { ...invocation, runtime }, { lenient: options.lenient ?? false });
   const apis = withOneWitnessQuery(clients, inventory, { state, clock: runtime.clock });
   const timeouts = createTimeoutCache(runtime.clock, signal);
   for (const text of options.quiet === true ? [] : inventory.warnings)

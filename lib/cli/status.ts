@@ -31,6 +31,8 @@ import { graceLines } from '../tell/views/grace-periods.ts';
 import { recordedArchives } from '../model/copies/kept-archive.ts';
 import { instanceStatus } from '../tell/views/instances.ts';
 import { runningTwice } from '../decide/copies/old-copies.ts';
+import { revisionOf } from '../model/inventory/checkout.ts';
+import { syncWarnings } from '../tell/views/checkout.ts';
 
 /** How many ended operations are listed, newest last. */
 const RECENT_OPERATIONS = 5;
@@ -134,7 +136,9 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
     limits: { ...inventory.limits, withinHour: failoversWithinHour(state, now) },
     fenceConfirmed: state.fenceConfirmed,
     problems: [...[...twice].flatMap(([name, text]) => (isSelected(name) ? [text] : [])), ...problems],
+    ...revisionOf(inventory),
     [INTERNAL]: {
+ syncWarnings: syncWarnings(inventory, now),
       instances: instanceStatus(inventory, assessments, observation),
       graceLines: graceLines({ inventory, state, nodes, busy, now }),
       unprotected: only === undefined ? unprotectedLines(inventory, state, observation) : [],

@@ -7,6 +7,8 @@ import { startDueDrill } from './drill/cli/due-drill.ts';
 import { startDueStandbyRefresh } from './standby/cli/due-standby.ts';
 import { runDailyCheck } from './doctor/cli/daily-check.ts';
 import { servePhone } from './phone/cli/each-run.ts';
+import { syncNotices } from './sync/tell/notices.ts';
+import { hostOf } from '../tell/notify/send-alerts.ts';
 
 export const RUN_FEATURES: RunFeatures = {
   async cleanUp(context, { observation, isHeld, mayDelete }) {
@@ -19,6 +21,8 @@ export const RUN_FEATURES: RunFeatures = {
   },
   dailyCheck: runDailyCheck,
   async beginDue(session, result) {
+    const { inventory, notifier, runtime } = session;
+    notifier.add(syncNotices(inventory, hostOf(runtime), runtime.clock.now()));
     const problems = await servePhone(session, result);
     // Only one restore runs at a time.
     return [

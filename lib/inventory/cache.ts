@@ -44,6 +44,7 @@ export async function openCachedInventory(
 ): Promise<OpenedInventory> {
   const folder = readInventoryDirectory(dir);
   const sourceDigest = digestOfSources(folder);
+  const { checkout } = folder;
   const { env, file, build } = options;
   const key =
     file === null || build === null || folder.problems.length > 0
@@ -51,8 +52,8 @@ export async function openCachedInventory(
       : sha256Hex(JSON.stringify([build, allowedPrograms(env), sourceDigest]));
   if (file !== null && key !== null) {
     const cached = readCacheFile(file);
-    if (hasKey(cached, key) && lookupsStillMatch(cached.sought, folder.root, env))
-      return { inventory: cached.inventory, saveCache: () => undefined, folder, sourceDigest };
+    if (hasKey(cached, key) && lookupsStillMatch(cached.sought, folder, env))
+      return { inventory: { ...cached.inventory, ...(checkout === undefined ? {} : { checkout }) }, saveCache: () => undefined, folder, sourceDigest };
   }
   const { loadInventoryDirectory } = await import('./load.ts');
   const { inventory, sought } = loadInventoryDirectory(folder, env);
@@ -62,7 +63,7 @@ export async function openCachedInventory(
     sourceDigest,
     saveCache() {
       if (file !== null && key !== null)
-        writeCacheFile(file, { key, sought, inventory } satisfies CacheEntry);
+        writeCacheFile(file, { key, sought, inventory: { ...inventory, checkout: undefined } } satisfies CacheEntry);
     },
   };
 }
@@ -74,8 +75,8 @@ function digestOfSources({ root, sources }: InventoryDirectory): string {
 }
 
 /** Whether all file look-ups still have the same result. A program may have been removed, or replaced by a symlink. */
-function lookupsStillMatch(sought: readonly FileLookup[], root: string, env: Env): boolean {
-  const finder = new FileFinder(root, allowedPrograms(env));
+function lookupsStillMatch(sought: readonly FileLookup[], { root, snapshot }: InventoryDirectory, env: Env): boolean {
+  const finder = new FileFinder(root, allowedPrograms(env), snapshot);
   return sought.every(({ kind, written, found }) => isDeepStrictEqual(finder[kind](written), found));
 }
 

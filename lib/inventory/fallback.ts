@@ -49,10 +49,10 @@ const MAX_PROBLEMS = 3;
 export function buildFallbackInventory({ folder, before, env, placesOf }: FallbackInput): Inventory {
   const sources = before.files.map(({ file, data }) => ({ file, text: JSON.stringify(data) }));
   const old = assembleInventory(
-    { root: folder.root, sources, problems: [] },
+    { ...folder, sources, problems: [] },
     new LenientFinder(folder.root, allowedPrograms(env)),
   );
-  const now = assembleInventory(folder, new FileFinder(folder.root, allowedPrograms(env)));
+  const now = assembleInventory(folder, new FileFinder(folder.root, allowedPrograms(env), folder.snapshot));
   const [currentIndex, previousIndex] = [
     new RawInventoryIndex(now.written),
     new RawInventoryIndex(old.written),

@@ -40,7 +40,7 @@ export function loadInventoryDirectory(
   folder: InventoryDirectory,
   env: NonNullable<LoadOptions['env']>,
 ): { readonly inventory: Inventory; readonly sought: readonly FileLookup[] } {
-  const finder = new FileFinder(folder.root, allowedPrograms(env));
+  const finder = new FileFinder(folder.root, allowedPrograms(env), folder.snapshot);
   const { inventory, problems } = assembleInventory(folder, finder);
   if (problems.length > 0) throw new InventoryError(problems);
   return { inventory, sought: finder.sought };
@@ -57,7 +57,7 @@ export interface RawFile {
 
 /** Assembles an inventory regardless of its problems. Invalid parts are omitted. */
 export function assembleInventory(
-  { root, sources, problems: readProblems }: InventoryDirectory,
+  { root, sources, problems: readProblems, checkout }: InventoryDirectory,
   finder: FileFinder,
 ): {
   readonly inventory: Inventory;
@@ -97,6 +97,7 @@ export function assembleInventory(
     digest: inventoryDigest({ dir: root, ...resolved }),
     ...resolved,
     warnings,
+    ...(checkout === undefined ? {} : { checkout }),
   };
   return { inventory, problems: unique(problems), written };
 }

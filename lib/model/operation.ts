@@ -4,6 +4,7 @@ import { FailoverAction, Copy } from './decision.ts';
 import { guestLabel, GuestKind } from './cluster/guest-kind.ts';
 import { DrillResult } from './copies/drill.ts';
 import { Rehearsal } from './rehearsal.ts';
+import { Revision } from './inventory/checkout.ts';
 
 /** The process that executes an operation. If it has exited, the next run resumes the operation. */
 export const Lease = z.object({
@@ -95,6 +96,8 @@ export const Operation = z.object({
   status: z.enum(['running', 'done', 'cancelled', 'failed', 'error']),
   reason: z.string(),
   inventory: z.string(),
+  /** Set if `sync` follows the inventory. */
+  revision: Revision.optional(),
   /**
    * The resolved inventory entry it started with (opaque here; model/inventory/protected-guest-schema.ts reads it
    * back).

@@ -26,3 +26,14 @@ export function installedDirs(
   }
   return null;
 }
+
+/**
+ * The file with the secrets for `env:NAME`. systemd reads it as root, so it may belong to root alone. It need not
+ * exist.
+ */
+export const ENVIRONMENT_FILE = '/etc/proxwarden/environment';
+
+/** The user that a unit or a cron file names. */
+export function serviceUserIn(text: string): string | undefined {
+  return /^(?:User=|\* \* \* \* \* )([\w-]+)/m.exec(text)?.[1];
+}

@@ -1,6 +1,6 @@
 /** Creates directories, and makes changes in them survive a power loss. */
-import { closeSync, fsyncSync, mkdirSync, openSync, statSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { realpathSync, closeSync, fsyncSync, mkdirSync, openSync, statSync } from 'node:fs';
+import { basename, join, dirname } from 'node:path';
 import { errnoOf } from './errors.ts';
 
 /**
@@ -49,4 +49,17 @@ function tryCreate(folder: string, mode: number): boolean {
 
 function cannotCreateError(folder: string): Error {
   return Object.assign(new Error(`cannot create the directory ${folder}`), { code: 'ENOENT' });
+}
+
+/** The path without symbolic links. Parts that don't exist yet have none. */
+export function realPath(path: string): string {
+  try {
+    return realpathSync(path);
+  } catch (error) {
+    if (errnoOf(error) === undefined) throw error;
+    // If the directory can't be examined, the code that opens it reports the error.
+    return errnoOf(error) === 'ENOENT' && dirname(path) !== path
+      ? join(realPath(dirname(path)), basename(path))
+      : path;
+  }
 }

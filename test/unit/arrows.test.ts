@@ -24,7 +24,8 @@ const FEATURES: Readonly<Record<string, readonly string[]>> = {
   rehearsal: ['drill', 'doctor'],
   report: ['doctor'],
   phone: [],
-  setup: ['doctor', 'phone'],
+  sync: [],
+  setup: ['doctor', 'phone', 'sync'],
 };
 
 /** Combines what the features add to check-and-failover. Only scripts/ imports it. */

@@ -37,6 +37,7 @@ import { withNextStep } from '../operation/repeat-reads.ts';
 import { isRollbackOfFailure, phaseOf } from '../../model/phase.ts';
 import { endOnOutdatedView } from './outdated-resume.ts';
 import { releaseClaim, whyOvertaken } from '../operation/claim.ts';
+import { withPinnedFiles } from '../../inventory/pin-files.ts';
 
 /** An older operation ends as `error` when resumed, because too much may have changed, unless it has succeeded. */
 const RESUME_LIMIT_MS = 2 * 3_600_000;
@@ -130,7 +131,8 @@ function stepsOf(context: ActContext, op: Operation): string[] {
  * is resumed later.
  */
 export async function executeOperation(context: ActContext, op: Operation): Promise<OperationOutcome> {
-  const operation: OperationContext = { ...context, op, guest: guestFromJournal(op) };
+  const runtime = withPinnedFiles(context.runtime, context.inventory, op.revision);
+  const operation: OperationContext = { ...context, runtime, op, guest: guestFromJournal(op) };
   const begunAt = context.runtime.clock.now();
   let outcome: OperationOutcome;
   try {

@@ -2,6 +2,7 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import { newOperationId, type OperationDraft } from '../../state/operations.ts';
 import type { ActContext } from './context.ts';
+import { revisionOf } from '../../model/inventory/checkout.ts';
 
 type OperationFields = Pick<Operation, 'kind' | 'reason' | 'action'> & {
   readonly data?: Partial<Operation['data']>;
@@ -33,6 +34,7 @@ export function createOperation(
     status: 'running',
     reason: given.reason,
     inventory: inventory.digest,
+    ...revisionOf(inventory),
     entry: guest,
     action: given.action,
     attempt: 0,

@@ -1,9 +1,14 @@
 /** Finds and reads the inventory's files: only small, regular files directly in the directory. */
+import { isDeepStrictEqual } from 'node:util';
 import { readdirSync, realpathSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, resolve, join } from 'node:path';
 import { NotAFileError, readRegularFile } from '../../util/read-file.ts';
 import { printable, shellWord } from '../../util/text.ts';
 import type { InventoryProblem } from '../problems.ts';
+import { trySyscall } from '../../util/errors.ts';
+import { realPath } from '../../util/directory.ts';
+import type { Checkout } from '../../model/inventory/checkout.ts';
+import { fileDigest, findClone, readSyncRecord, snapshotDir } from './clone.ts';
 
 const MAX_FILES = 200;
 const MAX_FILE_BYTES = 1024 ** 2;
@@ -24,10 +29,42 @@ export interface InventoryDirectory {
   readonly problems: readonly InventoryProblem[];
   /** The directory doesn't exist or has no inventory file, which means that nothing is to be protected. */
   readonly withdrawn?: boolean;
+  /** If this directory exists, it has the programs that belong to these files. */
+  readonly snapshot?: string;
+  readonly checkout?: Checkout;
 }
 
 /** Reads the directory's files. Never throws for errors that a user can cause. */
 export function readInventoryDirectory(dir: string): InventoryDirectory {
+  const root = realPath(resolve(dir));
+  const clone = findClone(root);
+  if (clone === null) return readFiles(dir);
+  // `sync` writes its record before and after it changes files, and only a few times in all.
+  for (;;) {
+    const record = readSyncRecord(clone);
+    const isSynced = record !== null && join(clone, record.inventory) === root;
+    const folder = isSynced ? readCheckout(dir, clone, record) : readFiles(dir);
+    if (isDeepStrictEqual(record, readSyncRecord(clone))) return folder;
+  }
+}
+
+function readCheckout(dir: string, clone: string, record: Checkout['record']): InventoryDirectory {
+  const { commit, files, applying } = record;
+  const snapshot = snapshotDir(clone, commit);
+  const from = applying === null ? dir : snapshot;
+  const folder = readSnapshot(dir, from);
+  const edited =
+    folder.sources.some(({ file }) => !Object.hasOwn(files, basename(file))) ||
+    Object.entries(files).some(([path, digest]) => digest === null || fileDigest(join(from, path)) !== digest);
+  return { ...folder, snapshot, checkout: { clone, record, revision: { commit, edited } } };
+}
+
+/** Reads the files in `snapshot` as if they were in `dir`. */
+export function readSnapshot(dir: string, snapshot: string): InventoryDirectory {
+  return { ...readFiles(dir, snapshot), root: realPath(resolve(dir)), snapshot };
+}
+
+function readFiles(dir: string, from = dir): InventoryDirectory {
   const problems: InventoryProblem[] = [];
   const sources: SourceFile[] = [];
   const add = (file: string, message: string, fix: string): void => {
@@ -40,10 +77,10 @@ export function readInventoryDirectory(dir: string): InventoryDirectory {
   let root: string;
   let names: string[];
   try {
-    if (!statSync(dir).isDirectory())
+    if (!statSync(from).isDirectory())
       return fail('is not a directory', 'specify the directory that contains the inventory files');
-    root = realpathSync(dir);
-    names = readdirSync(dir).filter(isInventoryFile).toSorted();
+    root = realpathSync(from);
+    names = readdirSync(from).filter(isInventoryFile).toSorted();
   } catch (error) {
     const missing = errorCode(error) === 'ENOENT' || errorCode(error) === 'ENOTDIR';
     return missing
@@ -67,7 +104,7 @@ export function readInventoryDirectory(dir: string): InventoryDirectory {
   let remainingBytes = MAX_TOTAL_BYTES;
   for (const name of names) {
     const file = join(dir, name);
-    const read = readSmallFile(file);
+    const read = readSmallFile(join(from, name));
     if (typeof read !== 'string') {
       add(file, read.message, read.fix);
       continue;
@@ -97,17 +134,8 @@ export function findWorldWritable(root: string): { readonly path: string; readon
   return null;
 }
 
-/** Returns the result of a system call; undefined if it fails. */
-function trySyscall<T>(call: () => T): T | undefined {
-  try {
-    return call();
-  } catch (error) {
-    errorCode(error);
-    return undefined;
-  }
-}
 
-function isInventoryFile(name: string): boolean {
+export function isInventoryFile(name: string): boolean {
   return !name.startsWith('.') && /\.ya?ml$/i.test(name);
 }
 

@@ -6,6 +6,7 @@ import { existsSync, realpathSync, statSync } from 'node:fs';
 import { dirname, isAbsolute, join, normalize, relative, sep } from 'node:path';
 import { printable } from '../../util/text.ts';
 import { errorCode } from '../read/files.ts';
+import { trySyscall } from '../../util/errors.ts';
 
 /** The variable that allows programs outside the inventory directory on this host: absolute paths separated by `:`. */
 const ALLOWED_HOOKS = 'PROXWARDEN_ALLOWED_HOOKS';
@@ -32,13 +33,27 @@ export class FileFinder {
   readonly sought: FileLookup[] = [];
   readonly #root: string;
   readonly #allowed: readonly string[];
-  constructor(root: string, allowed: readonly string[]) {
+  readonly #snapshot: string | undefined;
+  constructor(root: string, allowed: readonly string[], snapshot?: string) {
+    this.#snapshot = snapshot;
     this.#root = root;
     this.#allowed = allowed;
   }
 
   program(written: string): LookupResult {
-    return this.#note('program', written, findProgram(this.#root, this.#allowed, written));
+    const found = findProgram(this.#root, this.#allowed, written);
+    // In this order, because `sync` may start at any time, and saves the snapshot before it changes a file.
+    return this.#note('program', written, this.#programInSnapshot(written) ?? found);
+  }
+
+  #programInSnapshot(written: string): LookupResult | null {
+    const snapshot = this.#snapshot;
+    if (snapshot === undefined || isAbsolute(written) || !existsSync(snapshot)) return null;
+    const found = findProgram(snapshot, this.#allowed, written);
+    if ('path' in found) return { path: join(this.#root, relative(snapshot, found.path)) };
+    // A program that git does not track is a link to the original there.
+    const [saved, original] = [snapshot, this.#root].map((dir) => trySyscall(() => realpathSync(join(dir, written))));
+    return saved === original ? null : found;
   }
 
   place(written: string): LookupResult {

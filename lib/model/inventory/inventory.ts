@@ -2,6 +2,7 @@ import type { FenceConfig } from './fence.ts';
 import type { NotifyConfig } from './notify.ts';
 import type { ProbeSpec } from './probe.ts';
 import type { MonitorEndpoint, SecretRef, Hook, Tls } from './references.ts';
+import type { Checkout } from './checkout.ts';
 
 /** The default of `backup.maxAge`. */
 export const DEFAULT_MAX_AGE_MS = 24 * 3_600_000;
@@ -258,6 +259,8 @@ export interface Inventory {
   readonly heartbeat: MonitorEndpoint | null;
   /** Warnings about settings that are allowed but unwise (insecure TLS, a proof that no node can give). */
   readonly warnings: readonly string[];
+  /** Undefined: `sync` does not follow this inventory. */
+  readonly checkout?: Checkout | undefined;
   /** The files are broken, and this run uses the last valid ones. Undefined: the files are valid. */
   readonly standIn?: InventoryFallback | undefined;
 }

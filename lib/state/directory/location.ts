@@ -4,12 +4,12 @@
  * there. Host-local files (observation, plans, events) stay on the local disk, since every byte on pmxcfs is sent to
  * all nodes and files there are limited to 1 MiB.
  */
-import { realpathSync } from 'node:fs';
-import { basename, dirname, join, resolve } from 'node:path';
-import { errnoOf, FailedError, InputError } from '../../util/errors.ts';
+import { resolve } from 'node:path';
+import { FailedError, InputError } from '../../util/errors.ts';
 import { CLUSTER_FS, isOnClusterFs } from './pmxcfs.ts';
 import { fileSystemSupportOf, type FileSystemSupport } from './file-system.ts';
 import { mountOf, readMounts } from './mounts.ts';
+import { realPath } from '../../util/directory.ts';
 
 /** ProxWarden's directory on pmxcfs: the state directory is this one or a subdirectory. */
 const CLUSTER_STATE_ROOT = `${CLUSTER_FS}/proxwarden`;
@@ -77,15 +77,3 @@ function isWithin(path: string, folder: string): boolean {
   return path === folder || path.startsWith(`${folder}/`);
 }
 
-/** The path without symbolic links. Parts that don't exist yet have none. */
-function realPath(path: string): string {
-  try {
-    return realpathSync(path);
-  } catch (error) {
-    if (errnoOf(error) === undefined) throw error;
-    // If the directory can't be examined, the code that opens it reports the error.
-    return errnoOf(error) === 'ENOENT' && dirname(path) !== path
-      ? join(realPath(dirname(path)), basename(path))
-      : path;
-  }
-}

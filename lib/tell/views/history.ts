@@ -8,6 +8,7 @@ import { formatDuration, formatStamp } from '../../util/units.ts';
 import { table } from '../formats/tables.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import { wrapLines, wrapText } from '../formats/wrap.ts';
+import { revisionText, type Revision } from '../../model/inventory/checkout.ts';
 
 export interface HistoryRow extends FailoverCost {
   readonly operation: string;
@@ -26,6 +27,8 @@ export interface HistoryRow extends FailoverCost {
   /** null: the operation is in progress, or was interrupted. */
   readonly endedAt: number | null;
   readonly reason: string;
+  /** Set if `sync` follows the inventory. */
+  readonly revision?: Revision;
   /** The move, `pve1/101 → pve2/1000101`; null: the operation moves nothing. */
   readonly move: string | null;
   /** The move as it is displayed, `CT 101 on pve1 → CT 1000101 on pve2`. */
@@ -69,6 +72,7 @@ function rowOf(op: Operation): HistoryRow {
     startedAt: op.createdAt,
     endedAt: op.endedAt,
     reason: op.reason,
+    ...(op.revision === undefined ? {} : { revision: op.revision }),
     move: move?.map(({ node, vmid }) => `${node}/${vmid}`).join(' → ') ?? null,
     moveText: move?.map((copy) => copyName({ ...copy, ...kind }, action?.from.cluster)).join(' → ') ?? null,
     ...failoverCost(op),
@@ -137,6 +141,7 @@ export function historyDetail(row: HistoryRow): string[] {
   return [
     `${row.operation}  ${row.label} ${row.container}: ${statusCell(row)}, ${took}`,
     `  reason     ${row.reason}`,
+    ...(row.revision === undefined ? [] : [`  inventory  ${revisionText(row.revision)}`]),
     ...(row.moveText === null ? [] : [`  move       ${row.moveText}`]),
     ...(row.outageMs === null
       ? []

@@ -14,6 +14,7 @@ import { requiredActionLines, type RequiredAction } from './action-required.ts';
 import { wrapLines } from '../formats/wrap.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { InstanceStatus } from './instances.ts';
+import { revisionText, type Revision } from '../../model/inventory/checkout.ts';
 
 /** The rows without their error reasons, which are shown above the tables. `brief`: also without operation ids. */
 export function withoutReasons(rows: readonly StatusRow[], brief = false): StatusRow[] {
@@ -55,7 +56,10 @@ export interface Status {
   readonly limits: Inventory['limits'] & { readonly withinHour: number };
   readonly fenceConfirmed: State['fenceConfirmed'];
   readonly problems: readonly string[];
+  /** Set if `sync` follows the inventory. */
+  readonly revision?: Revision;
   readonly [INTERNAL]?: {
+ readonly syncWarnings?: readonly string[];
     readonly graceLines: readonly string[];
     readonly unprotected?: readonly string[];
     readonly instances?: InstanceStatus;
@@ -75,6 +79,7 @@ export function statusNotes(status: Status, brief = false): string[] {
     return node === undefined ? '' : ` on ${node}`;
   };
   return [
+    ...(status.revision === undefined ? [] : [`inventory: ${revisionText(status.revision)}`]),
     ...pauseLines({ paused }, at),
     ...leftInventory.map(({ text }) => text),
     ...(status[INTERNAL]?.unprotected ?? []),
@@ -132,9 +137,9 @@ function standbyNotes(standbys: Status['standbys'], now: number): string[] {
 }
 
 /** Why the tables may be wrong: they are too old, or something could not be read. */
-export function statusWarnings({ stale, lookedAt, problems, at }: Status): string[] {
+export function statusWarnings({ stale, lookedAt, problems, at, [INTERNAL]: internal }: Status): string[] {
   const silence = `this status is outdated because the last poll was ${formatAgo(lookedAt, at)}; check whether the timer is running, or run \`proxwarden check\` to poll now`;
-  return [...(stale ? [silence] : []), ...problems];
+  return [...(stale ? [silence] : []), ...problems, ...(internal?.syncWarnings ?? [])];
 }
 
 export function lastRunText({ lastRunAt, lookedAt, at }: Status): string {

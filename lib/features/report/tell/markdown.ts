@@ -12,6 +12,7 @@ import type { PredictedOutcome, Report, ReportGuest } from './model.ts';
 import { outageRows } from './outages.ts';
 import { findingTexts, headline, tiles } from './summary.ts';
 import { statusCell } from '../../../tell/views/history.ts';
+import { revisionText } from '../../../model/inventory/checkout.ts';
 
 /** How many outages are shown, the newest first. */
 const OUTAGES = 20;
@@ -23,7 +24,7 @@ export function reportMarkdown(report: Report): string {
   const off = offTexts(audit);
   return [
     `# ProxWarden: ${escapeMarkdown(headline(report))}`,
-    `As of ${formatStamp(at)} ${zoneOf(at)}${looked ? '' : ', from the stored state, without polling'}.`,
+    `As of ${formatStamp(at)} ${zoneOf(at)}${looked ? '' : ', from the stored state, without polling'}${report.revision === undefined ? '' : `. Inventory: ${revisionText(report.revision)}`}.`,
     list(
       tiles(report).map(
         ({ what, figure, note }) =>

@@ -38,6 +38,8 @@ import { outagesOf, type Outage } from './outages.ts';
 import { requiredActions, requiredActionTexts } from '../../../tell/views/action-required.ts';
 import { groupBy } from '../../../util/lists.ts';
 import { runningTwice } from '../../../decide/copies/old-copies.ts';
+import { revisionOf, type Revision } from '../../../model/inventory/checkout.ts';
+import { syncWarnings } from '../../../tell/views/checkout.ts';
 
 /** How many operations are shown, the newest first. */
 const OPERATIONS = 20;
@@ -76,6 +78,8 @@ export interface Report {
   /** A poll was made, but no cluster was reachable. */
   readonly blind: boolean;
   readonly paused: State['paused'];
+  /** Set if `sync` follows the inventory. */
+  readonly revision?: Revision;
   /** Important notes for the top of the report, one sentence each. */
   readonly notices: readonly string[];
   readonly nodes: readonly NodeRow[];
@@ -147,6 +151,7 @@ export function buildReport(input: ReportInput): Report {
     blind: looked?.diagnosis.blind ?? false,
     paused: state.paused,
     notices: [...guests.flatMap(({ container }) => twice?.get(container) ?? []), ...noticesOf(input, stale)],
+    ...revisionOf(inventory),
     nodes: nodesOf(input),
     containers: guests.toSorted(
       (a, b) => rankOf(a) - rankOf(b) || priorityOf(inventory, a) - priorityOf(inventory, b),
@@ -270,6 +275,7 @@ function noticesOf(
   const busy = new Set(cut.map(({ container }) => container));
   return [
     ...pauseLines(state, now),
+    ...syncWarnings(inventory, now),
     ...requiredActionTexts(requiredActions(state, busy, only)),
     ...(stale
       ? [

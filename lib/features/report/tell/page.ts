@@ -13,6 +13,7 @@ import { timeline } from './page-operations.ts';
 import { badge, cards, prose, time } from './components.ts';
 import { STYLE } from './style.ts';
 import { findingTexts, headline, stateOf, tiles } from './summary.ts';
+import { revisionText } from '../../../model/inventory/checkout.ts';
 
 export function reportPage(report: Report): string {
   const { containers, consequences, findings, operations } = report;
@@ -53,7 +54,7 @@ export function reportPage(report: Report): string {
             <h1 class="${stateOf(report)}">ProxWarden: ${headline(report)}</h1>
             <p class="soft small">
               As of ${time(report.at)} (all times are
-              ${zoneOf(report.at)})${report.looked ? '' : ', from the stored state, without polling'}
+              ${zoneOf(report.at)})${report.looked ? '' : ', from the stored state, without polling'}${report.revision === undefined ? '' : `. Inventory: ${revisionText(report.revision)}`}
             </p>
           </div>
           <dl class="tiles">

@@ -16,14 +16,13 @@ import {
   writeManagedFile,
 } from '../install/managed-files.ts';
 import { awaitFirstPoll } from '../install/first-poll.ts';
-import { secretLocations } from '../install/secrets.ts';
+import { secretLocations } from '../../../inventory/secret-locations.ts';
 import { allowedPrograms } from '../../../inventory/resolve/programs.ts';
 import { checkedShell } from '../install/run.ts';
 import { isSystemdRunning, TIMER_UNIT } from '../install/systemd.ts';
 import { installWrapper } from '../install/wrapper.ts';
-import { SERVICE_DIRS } from '../../../system/service-paths.ts';
+import { ENVIRONMENT_FILE, SERVICE_DIRS } from '../../../system/service-paths.ts';
 import {
-  ENVIRONMENT_FILE,
   RUN_DURATION,
   pathHiddenByPrivateTmp,
   serviceFiles,

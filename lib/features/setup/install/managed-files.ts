@@ -9,7 +9,7 @@ import { BlockedError, errnoOf, InputError } from '../../../util/errors.ts';
 import { readRegularText } from '../../../util/read-file.ts';
 import { syncDirectory } from '../../../util/directory.ts';
 import { replaceFile } from '../../../util/write-file.ts';
-import { SERVICE_FILES } from '../../../system/service-paths.ts';
+import { serviceUserIn, SERVICE_FILES } from '../../../system/service-paths.ts';
 import type { InstalledFile, SchedulerKind } from './service-files.ts';
 
 /** Part of the file format; never reword it. Every version recognizes its own unedited files by this exact line. */
@@ -64,7 +64,7 @@ export function readInstalledSettings(dir: string, kind: SchedulerKind): Install
     const text = readRegularText(join(dir, SERVICE_FILES[kind][0]));
     return {
       every: /--every'? '?(\w+)/.exec(text)?.[1] ?? null,
-      user: /^(?:User=|\* \* \* \* \* )([\w-]+)/m.exec(text)?.[1],
+      user: serviceUserIn(text),
       // Only plain paths: no spaces, and no characters that are special to systemd or cron.
       state: /--state'? '?(\/[\w./-]+)'?(?=[ )]|$)/m.exec(text)?.[1],
     };

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { InputError } from '../../../util/errors.ts';
 import { printable } from '../../../util/text.ts';
+import { ENVIRONMENT_FILE } from '../../../system/service-paths.ts';
 
 /** The program, its user, and its directories. All paths are absolute. */
 export interface ServiceConfig {
@@ -29,11 +30,6 @@ export interface InstalledFile {
   readonly text: string;
 }
 
-/**
- * The file with the secrets for `env:NAME`. systemd reads it as root, so it may belong to root alone. It need not
- * exist.
- */
-export const ENVIRONMENT_FILE = '/etc/proxwarden/environment';
 /** Many cron jobs start on the full minute, so each installation picks its own offset within the first ten seconds. */
 const SPREAD_S = 10;
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { secretLocations } from '../../../../lib/features/setup/install/secrets.ts';
+import { secretLocations } from '../../../../lib/inventory/secret-locations.ts';
 import { loadInventory } from '../../../../lib/inventory/load.ts';
 import { folder, linesIn, linesOf } from '../folder.ts';
 

@@ -8,7 +8,7 @@ import { memberName, ownNode, peerOf } from '../../../../../model/inventory/mutu
 import { FailedError, InputError } from '../../../../../util/errors.ts';
 import { listed, shellWord } from '../../../../../util/text.ts';
 import { hostIn } from '../../../../../util/url.ts';
-import { secretLocations } from '../../../install/secrets.ts';
+import { secretLocations } from '../../../../../inventory/secret-locations.ts';
 import { withKeptOnboot, withMutualPair, withOwnAutostart } from '../../../inventory/edit-pair.ts';
 import { findEssentialGuests } from '../../../observe/essential-guests.ts';
 import { connectCluster } from '../../../../../cli/connect.ts';

@@ -1,0 +1,181 @@
+/** One sync: fetches the upstream branch, validates its commit, fast-forwards, and records the result. */
+import { existsSync, mkdirSync, readdirSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { formatProblem, InventoryError } from '../../../inventory/problems.ts';
+import { inventoryPrograms } from '../../../inventory/program-digests.ts';
+import { fileDigest, readSyncRecord, snapshotDir, syncPath } from '../../../inventory/read/clone.ts';
+import { isInventoryFile } from '../../../inventory/read/files.ts';
+import { shortCommit, type SyncRecord } from '../../../model/inventory/checkout.ts';
+import type { Inventory } from '../../../model/inventory/inventory.ts';
+import { ticketLock } from '../../../state/lock/ticket-lock.ts';
+import type { Clock } from '../../../util/clock.ts';
+import { errnoOf, FailedError, InconclusiveError, InputError, LockedError, messageOf, ProxwardenError } from '../../../util/errors.ts';
+import { redact } from '../../../util/redact.ts';
+import { appliedMessage, compareProtection, withMessage, withoutProblem, withProblem, type ProtectionChange } from '../decide/messages.ts';
+import { assertFastForward, changedPaths, filesOf, readBase, readUpstream, type Upstream } from '../observe/history.ts';
+import type { Service } from '../observe/service.ts';
+import type { Git } from '../system/git.ts';
+import { fastForward, removeStaleLocks, repair, saveSnapshot } from './apply.ts';
+import { pruneSnapshots, removeTree, writeRecord } from './files.ts';
+import { currentInventory, pathsWithin, prepareUpdate } from './prepare.ts';
+
+export interface SyncContext {
+  readonly git: Git;
+  /** The real path of the inventory directory. */
+  readonly dir: string;
+  readonly service: Service;
+  readonly clock: Clock;
+  readonly dryRun: boolean;
+}
+
+export interface SyncResult {
+  readonly upstream: string;
+  readonly commit: string;
+  /** Null: the clone was up to date. */
+  readonly change: ProtectionChange | null;
+}
+
+/** Rejects with the reason if the upstream commit is not applied. */
+export async function syncClone(context: SyncContext): Promise<SyncResult> {
+  const { clone } = context.git;
+  const followed = join(clone, readSyncRecord(clone)?.inventory ?? relative(clone, context.dir));
+  // Its files would change without validation.
+  if (followed !== context.dir && existsSync(followed))
+    throw new InputError(`${clone} is already synced for the inventory ${followed}`, {
+      hint: `use one clone for each inventory; if that one is no longer used, delete ${syncPath(clone)}`,
+    });
+  try {
+    mkdirSync(syncPath(clone, 'snapshots'), { recursive: true });
+    const lock = ticketLock(syncPath(clone)).tryAcquire();
+    if (!lock.mine)
+      throw new LockedError(`another sync is running in ${clone}`, { hint: lock.refusal(0).hint ?? '' });
+    try {
+      lock.begin?.();
+      return await fetchAndApply(context);
+    } finally {
+      lock.release();
+    }
+  } catch (error) {
+    throw explained(error, clone);
+  }
+}
+
+async function fetchAndApply(context: SyncContext): Promise<SyncResult> {
+  const { git, dir, service, dryRun } = context;
+  let commit: string | null = null;
+  try {
+    const upstream = await readUpstream(git);
+    const interrupted = readSyncRecord(git.clone)?.applying ?? null;
+    if (interrupted !== null) {
+      if (dryRun) throw new FailedError('the last sync was interrupted', { hint: 'run `proxwarden sync`' });
+      await removeStaleLocks(git, interrupted);
+      await repair(git, interrupted);
+    }
+    await recordWorkTree(context, upstream, currentInventory(dir, service));
+    commit = await fetchUpstream(context, upstream);
+    const change = await applyCommit(context, upstream, commit);
+    updateRecord(context, (record) => withoutProblem(record, 'refusal'));
+    return { upstream: upstream.name, commit, change };
+  } catch (thrown) {
+    const error = explained(thrown, git.clone);
+    const why = error instanceof InventoryError ? error.problems.map(formatProblem).join('; ') : error.message;
+    const text = redact(commit === null ? why : `commit ${shortCommit(commit)} was not applied: ${why}`);
+    const next = error.hint ?? 'fix that in a new commit, or on this host';
+    // A conflict lasts through later commits, but each invalid commit is news to its author.
+    const key = `${error.name} ${error instanceof InputError ? (commit ?? '') : ''}`;
+    const kind = error instanceof InconclusiveError ? 'outage' : 'refusal';
+    updateRecord(context, (record) => withProblem(record, kind, { key, text, next }));
+    throw new ProxwardenError(text, { exitCode: error.exitCode, hint: next, cause: error });
+  } finally {
+    if (readSyncRecord(git.clone)?.applying == null) removeTree(syncPath(git.clone, 'work'));
+  }
+}
+
+/** Returns the upstream commit. Rejects with InconclusiveError. */
+async function fetchUpstream(context: SyncContext, { name, ref, remote, remoteRef }: Upstream): Promise<string> {
+  const { git } = context;
+  const flags = ['--quiet', '--no-tags', '--no-recurse-submodules', '--no-write-fetch-head'];
+  const { failure } = await git.attempt('fetch', ...flags, '--', remote, `+${remoteRef}:${ref}`);
+  if (failure !== null)
+    throw new InconclusiveError(`cannot fetch ${name} (${failure})`, {
+      hint: `check that ${git.advice('fetch')} works for the clone's owner without a prompt`,
+    });
+  updateRecord(context, (record) => withoutProblem(record, 'outage'));
+  return git.run('rev-parse', '--verify', `${ref}^{commit}`);
+}
+
+async function applyCommit(context: SyncContext, upstream: Upstream, commit: string): Promise<ProtectionChange | null> {
+  const { git, dir, service, clock, dryRun } = context;
+  const base = await readBase(git, upstream);
+  if (base === commit) return null;
+  await assertFastForward(git, upstream, base, commit);
+  const current = currentInventory(dir, service);
+  const update = await prepareUpdate(git, commit, { dir, service, current });
+  const change = compareProtection(current, update.inventory);
+  if (dryRun) return change;
+  saveSnapshot(git.clone, dir, readSyncRecord(git.clone)?.commit ?? base, update);
+  const at = clock.now();
+  const applying = { at, commit, paths: [...update.paths], message: appliedMessage(commit, change, at) };
+  updateRecord(context, (record) => ({ ...record, applying }));
+  try {
+    await fastForward(git, update);
+  } catch (error) {
+    await repair(git, applying);
+    await recordWorkTree(context, upstream, current);
+    throw error;
+  }
+  await recordWorkTree(context, upstream, update.inventory);
+  pruneSnapshots(git.clone, at);
+  return change;
+}
+
+/** Records the commit of a complete work tree. After a fast-forward, this one write switches the polls to it. */
+async function recordWorkTree(
+  { git, dir, clock, dryRun }: SyncContext,
+  upstream: Upstream,
+  inventory: Inventory | null,
+): Promise<void> {
+  if (dryRun) return;
+  const { clone } = git;
+  const commit = await readBase(git, upstream);
+  const tracked = pathsWithin(clone, dir, await filesOf(git, commit));
+  const edited = pathsWithin(clone, dir, await changedPaths(git, commit));
+  const programs = inventory === null ? [] : inventoryPrograms(inventory).map((path) => relative(dir, path));
+  const used = [...readdirSync(dir).filter(isInventoryFile), ...programs].filter((path) => tracked.includes(path));
+  const files = [...used, ...edited].map(
+    (path) => [path, edited.includes(path) ? null : (fileDigest(join(dir, path)) ?? null)] as const,
+  );
+  const { applying = null, refusal = null, outage = null, messages = [] } = readSyncRecord(clone) ?? {};
+  const record: SyncRecord = {
+    version: 1,
+    inventory: relative(clone, dir),
+    commit,
+    files: Object.fromEntries(files),
+    ranAt: clock.now(),
+    applying: null,
+    refusal,
+    outage,
+    messages,
+  };
+  writeRecord(clone, applying?.commit === commit ? withMessage({ ...record, refusal: null }, applying.message) : record);
+  removeTree(snapshotDir(clone, commit));
+}
+
+function updateRecord({ git, clock, dryRun }: SyncContext, change: (record: SyncRecord) => SyncRecord): void {
+  const record = readSyncRecord(git.clone);
+  if (record === null || dryRun) return;
+  const before = { ...record, ranAt: clock.now() };
+  const after = change(before);
+  if (!isDeepStrictEqual(before, after)) writeRecord(git.clone, after);
+}
+
+/** Rethrows bugs and interruptions. */
+function explained(error: unknown, clone: string): ProxwardenError {
+  if (error instanceof ProxwardenError) return error;
+  if (errnoOf(error) === undefined) throw error;
+  return new FailedError(`cannot update ${clone} (${messageOf(error)})`, {
+    hint: 'check the free space, and that one user owns all files of the clone',
+    cause: error,
+  });
+}

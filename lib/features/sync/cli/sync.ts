@@ -1,0 +1,56 @@
+/** `proxwarden sync`: applies the newest upstream commit to the inventory's clone. */
+import { existsSync, statSync } from 'node:fs';
+import { userInfo } from 'node:os';
+import { join, resolve } from 'node:path';
+import type { Invocation } from '../../../cli/command.ts';
+import { inventoryDir, type CommonArgs } from '../../../cli/directories.ts';
+import { printOut } from '../../../cli/terminal/print.ts';
+import { readSyncRecord } from '../../../inventory/read/clone.ts';
+import { readInventoryDirectory } from '../../../inventory/read/files.ts';
+import { revisionText } from '../../../model/inventory/checkout.ts';
+import type { Runtime } from '../../../model/runtime.ts';
+import { becomeOwner } from '../../../state/directory/owner.ts';
+import { toJson } from '../../../tell/formats/json.ts';
+import { realPath } from '../../../util/directory.ts';
+import { EXIT, InputError, trySyscall, type ExitCode } from '../../../util/errors.ts';
+import { syncClone } from '../act/sync.ts';
+import { requireClone } from '../observe/history.ts';
+import { installedServiceFile, readService } from '../observe/service.ts';
+import { openGit } from '../system/git.ts';
+
+interface SyncArgs extends CommonArgs {
+  readonly service: string | undefined;
+  readonly dryRun: boolean;
+  readonly quiet: boolean;
+}
+
+export async function runSync(args: SyncArgs, invocation: Invocation): Promise<ExitCode> {
+  const { io, runtime, signal, cwd } = invocation;
+  const { dryRun } = args;
+  const dir = realPath(inventoryDir(args, invocation));
+  const clone = requireClone(dir);
+  if (!existsSync(dir) && readSyncRecord(clone) === null)
+    throw new InputError(`the inventory directory ${dir} does not exist`, { hint: 'specify it with --inventory DIR' });
+  becomeOwner(join(clone, '.git'));
+  if (statSync(join(clone, '.git')).uid !== process.getuid?.())
+    throw new InputError(`the clone ${clone} belongs to another user`, { hint: 'run the command as that user' });
+  const file = args.service === undefined ? installedServiceFile(dir) : resolve(cwd, args.service);
+  const service = await readService(file, runtime.env);
+  const git = openGit(clone, withOwnHome(runtime.env), signal);
+  // The service's user must be able to read what git writes.
+  const umask = process.umask(0o022);
+  const { upstream, commit, change } = await syncClone({ git, dir, service, clock: runtime.clock, dryRun }).finally(() => process.umask(umask));
+  const revision = { commit, edited: readInventoryDirectory(dir).checkout?.revision.edited ?? false };
+  const { gained = [], lost = [] } = change ?? {};
+  if (args.json) io.out(toJson({ upstream, ...revision, changed: change !== null, gained, lost }));
+  else if (change !== null)
+    printOut(io, `${dryRun ? 'would apply' : 'applied'} ${upstream} (${revisionText(revision)})\n${change.text}`);
+  else if (!args.quiet) printOut(io, `up to date with ${upstream} (${revisionText(revision)})`);
+  return EXIT.ok;
+}
+
+/** After root has become the clone's owner, git must look for the credentials in that user's home directory. */
+function withOwnHome(env: Runtime['env']): Runtime['env'] {
+  if (trySyscall(() => statSync(env['HOME'] ?? '').uid) === process.getuid?.()) return env;
+  return { ...env, HOME: trySyscall(() => userInfo().homedir), XDG_CONFIG_HOME: undefined };
+}

@@ -1,0 +1,86 @@
+/** Runs git in a clone with its owner's credentials. It never prompts, and runs no git hook. */
+import type { Runtime } from '../../../model/runtime.ts';
+import { sh, type CommandResult } from '../../../system/sh.ts';
+import { FailedError } from '../../../util/errors.ts';
+import { shellWord } from '../../../util/text.ts';
+
+/** A hung fetch ends before the next scheduled one starts. */
+export const GIT_TIMEOUT_MS = 45_000;
+
+/** What git needs to find its settings, credentials and proxy. The inventory's secrets are not passed on. */
+const INHERITED =
+  /^(PATH|HOME|XDG_\w+|SSH_AUTH_SOCK|DBUS_SESSION_BUS_ADDRESS|SSL_CERT_\w+|GIT_(SSH|SSL|CONFIG)\w*|(https?|all|no)_proxy)$/i;
+
+const ENVIRONMENT = {
+  LC_ALL: 'C',
+  GIT_TERMINAL_PROMPT: '0',
+  GIT_ASKPASS: '',
+  SSH_ASKPASS_REQUIRE: 'never',
+  GCM_INTERACTIVE: 'never',
+  GIT_LITERAL_PATHSPECS: '1',
+  // A read must not lock the index while the owner works in the clone.
+  GIT_OPTIONAL_LOCKS: '0',
+};
+
+const SETTINGS = [
+  // These two may point at files of the commit.
+  'core.hooksPath=/dev/null',
+  'core.fsmonitor=',
+  'submodule.recurse=false',
+  'core.fsync=all',
+  // systemd would kill a background process, and its locks would stay.
+  'gc.autoDetach=false',
+].flatMap((setting) => ['-c', setting]);
+
+/** Keeps a command line below the kernel's limit. */
+const PATHS_PER_CALL = 200;
+
+export interface Git {
+  readonly clone: string;
+  /** Accepts any exit code. */
+  attempt(...args: string[]): Promise<CommandResult>;
+  /** Returns the output without its last line break. Rejects with FailedError, as do the following. */
+  run(...args: string[]): Promise<string>;
+  /** For a command whose output is separated by NUL. */
+  list(...args: string[]): Promise<string[]>;
+  /** Runs nothing if there is no path. */
+  forPaths(paths: readonly string[], ...args: string[]): Promise<void>;
+  withIndex(file: string): Git;
+  /** A command for the operator, in backticks. */
+  advice(args: string): string;
+}
+
+export function openGit(clone: string, env: Runtime['env'], signal: AbortSignal, index?: string): Git {
+  const inherited = Object.entries(env).flatMap(([name, value]) =>
+    value !== undefined && INHERITED.test(name) ? [[name, value] as const] : [],
+  );
+  const $ = sh({
+    env: { ...Object.fromEntries(inherited), ...ENVIRONMENT, ...(index === undefined ? {} : { GIT_INDEX_FILE: index }) },
+    timeoutMs: GIT_TIMEOUT_MS,
+    signal,
+  });
+  const git: Git = {
+    clone,
+    async attempt(...args) {
+      const result = await $`git -C ${clone} ${SETTINGS} ${args}`;
+      // The remote's URL may contain a token.
+      const failure = result.failure?.replaceAll(/(?<=:\/\/)[^\s/]*@|\b(?:fatal|error): |\.$/g, '') ?? null;
+      return { ...result, failure };
+    },
+    async run(...args) {
+      const { stdout, failure } = await git.attempt(...args);
+      if (failure === null) return stdout.replace(/\n$/, '');
+      throw new FailedError(`git ${args[0] ?? ''} failed in ${clone} (${failure})`, {
+        hint: `check ${git.advice('status')}, and that one user owns all files of the clone`,
+      });
+    },
+    list: async (...args) => (await git.run(...args)).split('\0').filter((entry) => entry !== ''),
+    async forPaths(paths, ...args) {
+      for (let start = 0; start < paths.length; start += PATHS_PER_CALL)
+        await git.run(...args, '--', ...paths.slice(start, start + PATHS_PER_CALL));
+    },
+    withIndex: (file) => openGit(clone, env, signal, file),
+    advice: (args) => `\`git -C ${shellWord(clone)} ${args}\``,
+  };
+  return git;
+}

@@ -1,0 +1,19 @@
+/** Turns the messages that `sync` has left in the clone into notices. The outbox sends each only once. Pure. */
+import type { Inventory } from '../../../model/inventory/inventory.ts';
+import type { Notice } from '../../../tell/notify/notices.ts';
+
+/** The outbox remembers only its latest notices, so old messages are no longer offered. */
+const RECENT_MS = 86_400_000;
+
+export function syncNotices({ checkout }: Inventory, host: string, now: number): Notice[] {
+  return (checkout?.record.messages ?? [])
+    .filter(({ at }) => now - at < RECENT_MS)
+    .map(({ isWarning, title, ...message }) => ({
+      ...message,
+      key: `sync ${message.at} ${title}`,
+      title: `${title} on ${host}`,
+      topic: 'needs-person',
+      urgency: isWarning ? 'warning' : 'info',
+      container: null,
+    }));
+}

@@ -1,0 +1,17 @@
+import { defineCommand } from '../lib/cli/command.ts';
+import { commonFlags, dryRunFlag } from '../lib/cli/arguments/options.ts';
+import { runSync } from '../lib/features/sync/cli/sync.ts';
+
+export const sync = defineCommand({
+  flags: (y) =>
+    dryRunFlag(commonFlags(y))
+      .option('service', {
+        type: 'string',
+        requiresArg: true,
+        describe: 'the unit or cron file of the service that uses the inventory [the installed one]',
+      })
+      .option('quiet', { type: 'boolean', default: false, describe: 'print nothing if there is no new commit' })
+      .example('$0 sync', 'fetch, validate and fast-forward')
+      .example('$0 sync --dry-run', 'fetch and validate only'),
+  run: (args, invocation) => runSync(args, invocation),
+});
