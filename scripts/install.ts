@@ -18,6 +18,11 @@ export const install = defineCommand({
         describe:
           'the time between polls, for example 10s or 1m [the installed value, or the shortest `interval` in the inventory]',
       })
+      .option('sync', {
+        type: 'boolean',
+        describe:
+          "also run `sync` every minute; whoever can push to the branch gets the service's privileges (--sync=false ends it)",
+      })
       .option('print', {
         type: 'boolean',
         default: false,

@@ -10,7 +10,16 @@ export const sync = defineCommand({
         requiresArg: true,
         describe: 'the unit or cron file of the service that uses the inventory [the installed one]',
       })
-      .option('quiet', { type: 'boolean', default: false, describe: 'print nothing if there is no new commit' })
+      .option('from', {
+        type: 'string',
+        requiresArg: true,
+        describe: 'without git: merge PATH.incoming, a copy from the other node of a mutual pair, into PATH',
+      })
+      .option('quiet', {
+        type: 'boolean',
+        default: false,
+        describe: 'print nothing if there is no new commit',
+      })
       .example('$0 sync', 'fetch, validate and fast-forward')
       .example('$0 sync --dry-run', 'fetch and validate only'),
   run: (args, invocation) => runSync(args, invocation),

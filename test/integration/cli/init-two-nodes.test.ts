@@ -77,7 +77,7 @@ test('on a node, one run sets up a mutual pair, and prints the command for the o
   assert.match(output, /db: backup done: pbs-pve1:[^]*test restore done/);
   assert.match(output, /add a heartbeat[^]*third copy of the backups[^]*Root on either node/);
   const copy = (path: string): string =>
-    `mkdir -p ${folder} && scp -rp root@10.0.0.11:${path} ${folder}/ && `;
+    `mkdir -p ${folder} && rm -rf ${path}.incoming && scp -rp root@10.0.0.11:${path} ${path}.incoming && proxwarden sync --from ${path}.incoming && `;
   assert.equal(
     output.trimEnd().split('\n').at(-1),
     `  ${[dir, `${folder}/pve1.token`, `${folder}/pve2.token`].map(copy).join('')}proxwarden install --inventory ${dir}`,

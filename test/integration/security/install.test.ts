@@ -42,9 +42,7 @@ const JOB: ServiceConfig = {
   confined: true,
 };
 const ANALYZE =
-  spawnSync('needs systemd-analyze', ['--version']).status === 0
-    ? {}
-    : { skip: 'there is no systemd-analyze' };
+  spawnSync('systemd-analyze', ['--version']).status === 0 ? {} : { skip: 'there is no systemd-analyze' };
 /** faketime changes the clock of cron alone, so that the test need not wait for a minute. */
 const CRON =
   process.getuid?.() === 0 &&
@@ -55,9 +53,9 @@ const CRON =
 
 test('systemd accepts the units without warnings, and rates them as hardened', ANALYZE, (t) => {
   const dir = tempFolder(t);
-  for (const { name, text } of serviceFiles('systemd', JOB))
-    writeFileSync(join(dir, name), withManagedHeader(text));
-  const units = ['proxwarden.service', 'proxwarden.timer'].map((name) => join(dir, name));
+  const files = serviceFiles('systemd', JOB, { clone: JOB.inventory, owner: 'root', service: '/etc/a b' });
+  for (const { name, text } of files) writeFileSync(join(dir, name), withManagedHeader(text));
+  const units = files.map(({ name }) => join(dir, name));
   const verified = spawnSync('systemd-analyze', ['verify', ...units], { encoding: 'utf8' });
   assert.deepEqual([verified.status, verified.stdout + verified.stderr], [0, '']);
   const rated = spawnSync(

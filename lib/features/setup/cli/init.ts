@@ -1,5 +1,5 @@
 /** `proxwarden init`: chooses the step of the setup that the flags ask for. */
-import { dirname, relative } from 'node:path';
+import { resolve, dirname, relative } from 'node:path';
 import { prompterFor } from '../../../cli/terminal/prompt.ts';
 import { main, type Commands } from '../../../cli/main.ts';
 import { counted, shellWord } from '../../../util/text.ts';
@@ -25,6 +25,7 @@ import { printErr, printOut } from '../../../cli/terminal/print.ts';
 import { inventoryDir, type CommonArgs } from '../../../cli/directories.ts';
 import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
 import { shellQuote } from '../../../system/sh.ts';
+import { keepOutOfGit } from '../install/git.ts';
 
 interface InitArgs extends Omit<CommonArgs, 'dryRun'>, Omit<InitFlags, 'ports'> {
   readonly ports: string | undefined;
@@ -103,7 +104,13 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
     return EXIT.ok;
   }
   const result = await init(context);
-  if (!args.dryRun) writeSchemaFile(context);
+  if (!args.dryRun) {
+    writeSchemaFile(context);
+    keepOutOfGit(stateDir);
+    // `init` has not written this file.
+    if (args.token?.startsWith('file:') === true)
+      keepOutOfGit(resolve(cwd, args.token.slice('file:'.length)));
+  }
   const shown = (path: string): string => (relative(cwd, path).startsWith('..') ? path : relative(cwd, path));
   const file = shown(result.file);
   const where = inventoryDir({}, invocation) === dir ? '' : ` --inventory ${shellWord(dirname(file))}`;

@@ -38,7 +38,17 @@ import { stateLocation } from '../../../state/directory/location.ts';
 import { isOnClusterFs } from '../../../state/directory/pmxcfs.ts';
 import { toJson } from '../../../tell/formats/json.ts';
 import { kindOf } from './service-kind.ts';
-import { shellWord } from '../../../util/text.ts';
+import { listed, shellWord } from '../../../util/text.ts';
+import {
+  assertSyncAccess,
+  installedSyncFiles,
+  planSync,
+  removeSync,
+  scheduledInventory,
+  SYNC_TIMER,
+  trySync,
+} from '../install/sync-schedule.ts';
+import { keepOutOfGit } from '../install/git.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -48,6 +58,7 @@ interface InstallArgs extends CommonArgs {
   readonly dir: string | undefined;
   readonly user: string | undefined;
   readonly every: string | undefined;
+  readonly sync?: boolean | undefined;
   readonly print: boolean;
 }
 
@@ -68,7 +79,10 @@ export async function runInstall(args: InstallArgs, invocation: Invocation): Pro
   const here = stateDir(args, invocation);
   const state = isNamed ? here : (there?.state ?? here);
   const job = { ...(await jobOf(args.user ?? there?.user, state, invocation, inventory)), every };
-  const files = serviceFiles(kind, job);
+  const wantsSync = args.sync ?? scheduledInventory(dir, kind) === inventory.dir;
+  const sync = wantsSync ? await planSync(runtime, inventory.dir, dir, kind) : null;
+  const files = serviceFiles(kind, job, sync);
+  if (sync !== null && args.sync === true) printWarnings(io, [sync.warning]);
   printWarnings(io, lateness(inventory, every));
   const hidden = pathHiddenByPrivateTmp(kind, job);
   const why = `the service would not see ${hidden ?? ''}, because it has a private /tmp`;
@@ -83,9 +97,14 @@ export async function runInstall(args: InstallArgs, invocation: Invocation): Pro
     });
   if (own) refuseBoth(kind);
   const stale = files.filter((file) => managedFileStatus(dir, file) !== 'same');
-  const { variables } = secretLocations(inventory);
+  const removed = sync === null ? installedSyncFiles(dir, kind) : [];
+  const { variables, secretFiles } = secretLocations(inventory);
   const uid = await idOf(runtime, job.user, own);
   if (uid !== 0) assertFilesExist(job);
+  if (sync !== null) {
+    await assertSyncAccess(runtime, job, sync);
+    for (const path of [...secretFiles, ENVIRONMENT_FILE, job.state]) keepOutOfGit(path);
+  }
   await ensureReadAccess(runtime, { ...job, reads: [...job.reads, ...inventory.files] });
   await ensureWriteAccess(runtime, job, { uid, isUsual: !isNamed });
   for (const file of stale) writeManagedFile(dir, file);
@@ -93,11 +112,14 @@ export async function runInstall(args: InstallArgs, invocation: Invocation): Pro
     const missing = installWrapper(job);
     if (missing !== null) printWarnings(io, [missing]);
   }
-  if (kind === 'systemd' && own && isSystemdRunning()) {
+  const isLive = kind === 'systemd' && own && isSystemdRunning();
+  const timers = sync === null ? [TIMER_UNIT] : [TIMER_UNIT, SYNC_TIMER];
+  if (sync === null) await removeSync(runtime, dir, kind, isLive);
+  if (isLive) {
     const $ = checkedShell(runtime);
     if (stale.length > 0) await $`systemctl daemon-reload`;
     // This also starts a timer that was stopped manually.
-    await $`systemctl enable --now ${TIMER_UNIT}`;
+    await $`systemctl enable --now ${timers}`;
   }
   if (variables.length > 0)
     printWarnings(io, [
@@ -108,13 +130,17 @@ export async function runInstall(args: InstallArgs, invocation: Invocation): Pro
   const tell = (text: string): void => {
     if (!args.json) printOut(io, text);
   };
-  if (stale.length === 0) tell(`already installed in ${dir}; nothing to change`);
-  else {
+  if (removed.length > 0) tell('sync is no longer scheduled');
+  if (stale.length + removed.length === 0) tell(`already installed in ${dir}; nothing to change`);
+  if (stale.length > 0) {
     tell(
-      `wrote ${stale.map(({ name }) => `${dir}/${name}`).join(' and ')}; the service polls every ${every ?? 'minute'} as user ${job.user}`,
+      `wrote ${listed(stale.map(({ name }) => `${dir}/${name}`))}; the service polls every ${every ?? 'minute'} as user ${job.user}`,
     );
+    if (sync !== null) tell(`sync runs every minute as user ${sync.owner}`);
     if (kind === 'systemd' && !own)
-      tell(`to start the service, run: systemctl daemon-reload && systemctl enable --now ${TIMER_UNIT}`);
+      tell(
+        `to start the service, run: systemctl daemon-reload && systemctl enable --now ${timers.join(' ')}`,
+      );
     if (isNamed || state !== here)
       tell(`when you run commands manually, add --state ${shellWord(job.state)}`);
   }
@@ -123,6 +149,7 @@ export async function runInstall(args: InstallArgs, invocation: Invocation): Pro
       throw new FailedError('the service is installed, but was not started because systemd is not running', {
         hint: 'to use cron instead, run `proxwarden uninstall --systemd`, then `proxwarden install --cron`',
       });
+    if (sync !== null) printWarnings(io, await trySync(job, sync));
     await awaitFirstPoll(kind, job.state, runtime, invocation.signal);
     tell('the service is running, and has completed a poll');
     if (kind === 'systemd') tell('to follow its log, run: journalctl -u proxwarden -f');

@@ -17,6 +17,8 @@ import type { SchedulerKind } from '../install/service-files.ts';
 import { kindOf } from './service-kind.ts';
 import { awaitLastRun, serviceEnvironment } from '../install/service-runs.ts';
 import { warnThatStateIsLocal } from '../../../cli/instances.ts';
+import { installedSyncFiles, removeSync } from '../install/sync-schedule.ts';
+import { listed } from '../../../util/text.ts';
 
 interface UninstallArgs extends CommonArgs {
   readonly systemd: boolean;
@@ -58,6 +60,7 @@ export async function runUninstall(args: UninstallArgs, invocation: Invocation):
   const there = SERVICE_FILES[kind].filter(
     (name) => managedFileStatus(dir, { name, text: '' }) !== 'missing',
   );
+  const removed = [...there, ...installedSyncFiles(dir, kind)];
   const isOwn = args.dir === undefined && there.length > 0;
   if (isOwn && process.geteuid?.() !== 0)
     throw new InputError(`only root may write to ${dir}`, { hint: 'run the command with sudo' });
@@ -76,14 +79,15 @@ export async function runUninstall(args: UninstallArgs, invocation: Invocation):
     { ...invocation, runtime: { ...invocation.runtime, env } },
   );
   if (isOwn) await warnThatStateIsLocal({ ...args, ...dirs }, { ...invocation, words: ['uninstall'] });
+  await removeSync(invocation.runtime, dir, kind, args.dir === undefined && isSystemdRunning());
   if (args.dir === undefined) removeWrapper();
-  if (args.json) io.out(toJson({ kind, dir, removed: there }));
+  if (args.json) io.out(toJson({ kind, dir, removed }));
   else
     printOut(
       io,
-      there.length === 0
+      removed.length === 0
         ? `ProxWarden is not installed in ${dir}`
-        : `removed ${there.map((name) => `${dir}/${name}`).join(' and ')}; the inventory, state and tokens are unchanged`,
+        : `removed ${listed(removed.map((name) => `${dir}/${name}`))}; the inventory, state and tokens are unchanged`,
     );
   return EXIT.ok;
 }

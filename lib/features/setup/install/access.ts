@@ -36,7 +36,9 @@ export async function ensureReadAccess(
   const ownSecrets = (await unreadableFor(runtime, user, needed)).filter((path) =>
     path.startsWith(`${SECRETS_DIR}/`),
   );
-  if (ownSecrets.length > 0) await checkedShell(runtime)`chown ${user}: ${SECRETS_DIR} ${ownSecrets}`;
+  // git refuses a clone whose top directory belongs to another user.
+  const top = existsSync(`${SECRETS_DIR}/.git`) ? [] : [SECRETS_DIR];
+  if (ownSecrets.length > 0) await checkedShell(runtime)`chown ${user}: ${top} ${ownSecrets}`;
   const unreadable = await unreadableFor(runtime, user, needed);
   if (unreadable.length > 0)
     throw new InputError(`the user ${user} cannot read ${unreadable.join(', ')}`, {

@@ -23,6 +23,18 @@ export interface ServiceConfig {
   readonly confined: boolean;
 }
 
+export interface SyncConfig {
+  readonly clone: string;
+  readonly owner: string;
+  /** The service's unit or cron file. */
+  readonly service: string;
+}
+
+export const SYNC_FILES = {
+  systemd: ['proxwarden-sync.service', 'proxwarden-sync.timer'],
+  cron: ['proxwarden-sync'],
+} as const;
+
 export type SchedulerKind = 'systemd' | 'cron';
 
 export interface InstalledFile {
@@ -34,7 +46,11 @@ export interface InstalledFile {
 const SPREAD_S = 10;
 
 /** The files for a scheduler kind, without the managed header. Throws InputError for a path that they can't contain. */
-export function serviceFiles(kind: SchedulerKind, config: ServiceConfig): InstalledFile[] {
+export function serviceFiles(
+  kind: SchedulerKind,
+  config: ServiceConfig,
+  sync: SyncConfig | null = null,
+): InstalledFile[] {
   for (const text of [
     config.node,
     config.program,
@@ -42,6 +58,7 @@ export function serviceFiles(kind: SchedulerKind, config: ServiceConfig): Instal
     config.state,
     ...config.writes,
     config.allowedHooks,
+    sync?.service ?? '',
   ])
     if (printable(text) !== text || text.includes('\\') || text.includes('"') || text.includes("'"))
       throw new InputError(
@@ -50,12 +67,62 @@ export function serviceFiles(kind: SchedulerKind, config: ServiceConfig): Instal
           hint: 'use paths without quotes, backslashes or line breaks',
         },
       );
-  return kind === 'systemd'
-    ? [
-        { name: 'proxwarden.service', text: serviceUnit(config) },
-        { name: 'proxwarden.timer', text: TIMER_TEXT },
-      ]
-    : [{ name: 'proxwarden', text: cronFile(config) }];
+  const polls =
+    kind === 'systemd'
+      ? [
+          { name: 'proxwarden.service', text: serviceUnit(config) },
+          { name: 'proxwarden.timer', text: TIMER_TEXT },
+        ]
+      : [{ name: 'proxwarden', text: cronFile(config) }];
+  return sync === null ? polls : [...polls, ...syncFiles(kind, config, sync)];
+}
+
+/** Late in the minute, so that the next run starts with the new commit. */
+const SYNC_SECOND = 45;
+
+function syncFiles(
+  kind: SchedulerKind,
+  { node, program, inventory }: ServiceConfig,
+  { clone, owner, service }: SyncConfig,
+): InstalledFile[] {
+  const words = [node, program, 'sync', '--quiet', '--inventory', inventory, '--service', service];
+  // `install` and `uninstall` read this line.
+  const head = `# Inventory: ${inventory}\n`;
+  if (kind === 'cron') return [{ name: SYNC_FILES.cron[0], text: head + crontab(owner, SYNC_SECOND, words) }];
+  const unit = `${head}[Unit]
+Description=ProxWarden: update the inventory from git
+Wants=network-online.target
+After=network-online.target
+
+[Service]
+Type=oneshot
+User=${owner}
+ExecStart=${words.map(systemdQuoteArgument).join(' ')}
+# 4: a conflict, and 5: the remote is unreachable, which ProxWarden reports itself. 75: another sync is running.
+SuccessExitStatus=4 5 75
+# For checking that the secrets of a new commit are set. git does not get them.
+EnvironmentFile=-${ENVIRONMENT_FILE}
+TimeoutStartSec=5min
+LimitCORE=0
+NoNewPrivileges=true
+# The home directory stays accessible, for git's credentials.
+ProtectSystem=full
+ReadWritePaths=${systemdQuote(clone)}
+`;
+  const timer = `[Unit]
+Description=ProxWarden sync, every minute
+
+[Timer]
+OnCalendar=*:*:${SYNC_SECOND}
+AccuracySec=1s
+
+[Install]
+WantedBy=timers.target
+`;
+  return [
+    { name: SYNC_FILES.systemd[0], text: unit },
+    { name: SYNC_FILES.systemd[1], text: timer },
+  ];
 }
 
 /** A path that the service's private /tmp would hide; null: there is none. Cron jobs use the shared /tmp. */
@@ -160,7 +227,11 @@ function cronFile(config: ServiceConfig): string {
   const words = commandLine(config);
   const second = createHash('sha256').update(JSON.stringify(config)).digest().readUInt8(0) % SPREAD_S;
   const hooks = config.allowedHooks === '' ? '' : `PROXWARDEN_ALLOWED_HOOKS='${config.allowedHooks}' `;
-  const command = `${hooks}exec ${words.map((word) => `'${word}'`).join(' ')}`;
+  return crontab(config.user, second, words, hooks);
+}
+
+function crontab(user: string, second: number, words: readonly string[], variables = ''): string {
+  const command = `${variables}exec ${words.map((word) => `'${word}'`).join(' ')}`;
   // In a crontab % is a line break.
   const line = `sleep ${second}; umask 077; ulimit -c 0; (${command}) 2>&1 | logger -t proxwarden`.replaceAll(
     '%',
@@ -168,7 +239,7 @@ function cronFile(config: ServiceConfig): string {
   );
   return `SHELL=/bin/sh
 PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
-* * * * * ${config.user} ${line}
+* * * * * ${user} ${line}
 `;
 }
 

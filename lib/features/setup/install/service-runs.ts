@@ -4,7 +4,7 @@ import { parseEnv } from 'node:util';
 import type { Clock } from '../../../util/clock.ts';
 import { errnoOf } from '../../../util/errors.ts';
 import { waitingFor } from '../../../util/waits.ts';
-import { ENVIRONMENT_FILE } from './service-files.ts';
+import { ENVIRONMENT_FILE } from '../../../system/service-paths.ts';
 
 /** A run starts up to 10 s after the full minute, and lasts 55 s. */
 const LIMIT_S = 90;

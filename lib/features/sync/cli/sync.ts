@@ -9,7 +9,6 @@ import { readSyncRecord } from '../../../inventory/read/clone.ts';
 import { readInventoryDirectory } from '../../../inventory/read/files.ts';
 import { revisionText } from '../../../model/inventory/checkout.ts';
 import type { Runtime } from '../../../model/runtime.ts';
-import { becomeOwner } from '../../../state/directory/owner.ts';
 import { toJson } from '../../../tell/formats/json.ts';
 import { realPath } from '../../../util/directory.ts';
 import { EXIT, InputError, trySyscall, type ExitCode } from '../../../util/errors.ts';
@@ -17,35 +16,70 @@ import { syncClone } from '../act/sync.ts';
 import { requireClone } from '../observe/history.ts';
 import { installedServiceFile, readService } from '../observe/service.ts';
 import { openGit } from '../system/git.ts';
+import { mergeCopy } from '../act/merge-copy.ts';
+import { listed } from '../../../util/text.ts';
 
 interface SyncArgs extends CommonArgs {
   readonly service: string | undefined;
+  readonly from: string | undefined;
   readonly dryRun: boolean;
   readonly quiet: boolean;
 }
 
 export async function runSync(args: SyncArgs, invocation: Invocation): Promise<ExitCode> {
-  const { io, runtime, signal, cwd } = invocation;
+  const { io, runtime, signal, cwd, runAs, words = [] } = invocation;
   const { dryRun } = args;
+  if (args.from !== undefined) return runMerge(resolve(cwd, args.from), args, invocation);
   const dir = realPath(inventoryDir(args, invocation));
   const clone = requireClone(dir);
   if (!existsSync(dir) && readSyncRecord(clone) === null)
-    throw new InputError(`the inventory directory ${dir} does not exist`, { hint: 'specify it with --inventory DIR' });
-  becomeOwner(join(clone, '.git'));
-  if (statSync(join(clone, '.git')).uid !== process.getuid?.())
-    throw new InputError(`the clone ${clone} belongs to another user`, { hint: 'run the command as that user' });
+    throw new InputError(`the inventory directory ${dir} does not exist`, {
+      hint: 'specify it with --inventory DIR',
+    });
+  const owner = statSync(join(clone, '.git'));
+  if (owner.uid !== process.getuid?.()) {
+    // As root, git would run programs from that user's settings, and leave files that the user cannot change.
+    if (runAs !== undefined)
+      return runAs(owner, words, { ...runtime.env, PROXWARDEN_INVENTORY: dir }, signal);
+    throw new InputError(`the clone ${clone} belongs to another user`, {
+      hint: 'run the command as that user, or with sudo',
+    });
+  }
   const file = args.service === undefined ? installedServiceFile(dir) : resolve(cwd, args.service);
   const service = await readService(file, runtime.env);
   const git = openGit(clone, withOwnHome(runtime.env), signal);
   // The service's user must be able to read what git writes.
   const umask = process.umask(0o022);
-  const { upstream, commit, change } = await syncClone({ git, dir, service, clock: runtime.clock, dryRun }).finally(() => process.umask(umask));
+  const { upstream, commit, change } = await syncClone({
+    git,
+    dir,
+    service,
+    clock: runtime.clock,
+    dryRun,
+  }).finally(() => process.umask(umask));
   const revision = { commit, edited: readInventoryDirectory(dir).checkout?.revision.edited ?? false };
   const { gained = [], lost = [] } = change ?? {};
   if (args.json) io.out(toJson({ upstream, ...revision, changed: change !== null, gained, lost }));
   else if (change !== null)
-    printOut(io, `${dryRun ? 'would apply' : 'applied'} ${upstream} (${revisionText(revision)})\n${change.text}`);
+    printOut(
+      io,
+      `${dryRun ? 'would apply' : 'applied'} ${upstream} (${revisionText(revision)})\n${change.text}`,
+    );
   else if (!args.quiet) printOut(io, `up to date with ${upstream} (${revisionText(revision)})`);
+  return EXIT.ok;
+}
+
+function runMerge(copy: string, { dryRun, json }: SyncArgs, { io }: Invocation): ExitCode {
+  const { updated, kept } = mergeCopy(copy, dryRun);
+  if (json) io.out(toJson({ updated, kept }));
+  else {
+    printOut(io, `${dryRun ? 'would update' : 'updated'} ${listed(updated) || 'no file'}`);
+    if (kept.length > 0)
+      printOut(
+        io,
+        `kept this node's edits of ${listed(kept)}; \`proxwarden doctor\` on the other node shows how to copy them`,
+      );
+  }
   return EXIT.ok;
 }
 

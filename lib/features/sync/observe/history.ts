@@ -1,7 +1,10 @@
 /** Reads how a clone relates to its upstream branch. */
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
 import { findClone } from '../../../inventory/read/clone.ts';
 import { BlockedError, InputError } from '../../../util/errors.ts';
 import type { Git } from '../system/git.ts';
+import { shellWord } from '../../../util/text.ts';
 
 export interface Upstream {
   /** As in `origin/main`. */
@@ -24,6 +27,12 @@ export function requireClone(dir: string): string {
 export async function readUpstream(git: Git): Promise<Upstream> {
   if ((await git.attempt('--version')).failure !== null)
     throw new InputError('git is not installed', { hint: 'run `apt install git`' });
+  const { uid } = statSync(join(git.clone, '.git'));
+  // git decides, since the owner may have set safe.directory.
+  if (statSync(git.clone).uid !== uid && (await git.attempt('rev-parse')).failure !== null)
+    throw new InputError(`git refuses ${git.clone}, because it has another owner than its .git`, {
+      hint: `run \`chown ${uid} ${shellWord(git.clone)}\` as root`,
+    });
   const branch = await git.run('branch', '--show-current');
   if (branch === '')
     throw new InputError(`${git.clone} is not on a branch`, {
@@ -51,7 +60,12 @@ async function isAncestor(git: Git, older: string, newer: string): Promise<boole
 }
 
 /** Rejects with BlockedError. */
-export async function assertFastForward(git: Git, { name }: Upstream, base: string, commit: string): Promise<void> {
+export async function assertFastForward(
+  git: Git,
+  { name }: Upstream,
+  base: string,
+  commit: string,
+): Promise<void> {
   if (!(await isAncestor(git, base, commit)))
     throw new BlockedError(`the history of ${name} was rewritten`, {
       hint: `review it; to accept it, run ${git.advice(`reset --keep ${name}`)}, then \`proxwarden validate\``,

@@ -1,8 +1,15 @@
 /** Reads from the service's unit or cron file what the service may access. */
+import { parseEnv } from 'node:util';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Runtime } from '../../../model/runtime.ts';
-import { ENVIRONMENT_FILE, installedDirs, SERVICE_DIRS, SERVICE_FILES, serviceUserIn } from '../../../system/service-paths.ts';
+import {
+  ENVIRONMENT_FILE,
+  installedDirs,
+  SERVICE_DIRS,
+  SERVICE_FILES,
+  serviceUserIn,
+} from '../../../system/service-paths.ts';
 import { sh } from '../../../system/sh.ts';
 import { InputError, trySyscall } from '../../../util/errors.ts';
 import { readRegularText } from '../../../util/read-file.ts';
@@ -43,7 +50,9 @@ export async function readService(file: string | undefined, env: Runtime['env'])
   const { stdout, failure } = await $`id -u -- ${user} && id -G -- ${user}`;
   const [uid, ...groups] = stdout.trim().split(/\s+/).map(Number);
   if (user === '' || failure !== null || uid === undefined)
-    throw new InputError(`cannot read the service's user from ${file}`, { hint: 'run `proxwarden install --sync`' });
+    throw new InputError(`cannot read the service's user from ${file}`, {
+      hint: 'run `proxwarden install --sync`',
+    });
   const isUnit = /^\[Service]$/m.test(text);
   const isSandboxed = /^CapabilityBoundingSet=/m.test(text);
   const hooks = /PROXWARDEN_ALLOWED_HOOKS='?([^'"\n]*)/.exec(text)?.[1]?.replaceAll(/[%\\]%/g, '%');
@@ -58,13 +67,15 @@ export async function readService(file: string | undefined, env: Runtime['env'])
       ...(/^ProtectHome=true$/m.test(text) ? ['/home', '/root', '/run/user'] : []),
     ],
     env: { PROXWARDEN_ALLOWED_HOOKS: hooks, ...(isUnit ? unitVariables(env) : {}) },
-    variableAdvice: isUnit ? `add it to ${ENVIRONMENT_FILE}` : 'use file:PATH instead, since cron provides no variables',
+    variableAdvice: isUnit
+      ? `add it to ${ENVIRONMENT_FILE}`
+      : 'use file:PATH instead, since cron provides no variables',
   };
 }
 
 /** If only root can read the file, systemd has passed its variables to the scheduled sync too. */
 function unitVariables(own: Runtime['env']): Runtime['env'] {
   if (!existsSync(ENVIRONMENT_FILE)) return {};
-  const lines = trySyscall(() => readRegularText(ENVIRONMENT_FILE))?.matchAll(/^\s*(\w+) *= *["']?(.*?)["']?$/gm);
-  return lines === undefined ? own : Object.fromEntries([...lines].map(([, name = '', value]) => [name, value]));
+  const text = trySyscall(() => readRegularText(ENVIRONMENT_FILE));
+  return text === undefined ? own : { ...parseEnv(text) };
 }

@@ -2,7 +2,6 @@
 import { instanceNoteOf, RENEW_IDLE_MS, whyNoInstance } from '../../../../decide/instances.ts';
 import type { Target } from '../../../../model/inventory/inventory.ts';
 import { memberName, ownNode, peerOf } from '../../../../model/inventory/mutual.ts';
-import { hostIn } from '../../../../util/url.ts';
 import { formatAgo } from '../../../../util/units.ts';
 import { finding, protectedGuests, type DoctorContext, type GuestContext } from '../context.ts';
 import type { DoctorFinding, Subject } from '../facts.ts';
@@ -10,6 +9,7 @@ import type { NotVerified } from '../not-verified.ts';
 import { sharedDigest } from '../../../../inventory/digest.ts';
 import { unverifiedFences } from '../../../../decide/nodes/verified-fences.ts';
 import { fencesOf } from '../../../../model/cluster/node-key.ts';
+import { copyCommands } from '../../../../inventory/copy-command.ts';
 
 /** A guest may be locked by its backup when its line is due. */
 const SILENT_MS = RENEW_IDLE_MS + 2 * 3_600_000;
@@ -52,16 +52,16 @@ function checkOther(context: DoctorContext, other: Target, about: Subject): Doct
     return [finding('instance-silent', about, text, `run \`proxwarden install\` on ${name}`)];
   }
   if (newest.inventory === sharedDigest(inventory)) return [];
-  const address = hostIn(inventory.clusters[other.cluster]?.endpoints[0] ?? '');
+  const isSynced = inventory.checkout !== undefined;
   return [
     finding(
       'inventory-differs',
       about,
       `ProxWarden on ${name} uses another inventory or version, so the two may disagree about a guest`,
-      'if the one on this machine is right, copy it; the warning ends with the next run there:',
-      [
-        `scp -rp ${inventory.dir}/. root@${address.includes(':') ? `[${address}]` : address}:${inventory.dir}`,
-      ],
+      isSynced
+        ? 'commit and push any local edits, then run on both nodes:'
+        : `take the changes of ${name} with this command; for the other direction, run \`proxwarden doctor\` there:`,
+      [isSynced ? 'proxwarden sync' : copyCommands(inventory, other.cluster).join(' && ')],
     ),
   ];
 }

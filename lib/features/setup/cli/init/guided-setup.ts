@@ -20,6 +20,8 @@ import { offerFrequentJob } from './backups/frequent-backups.ts';
 import { offerPlugs } from './devices/plugs.ts';
 import { offerBootHold } from './boot-hold.ts';
 import type { InitContext, InitResult } from './types.ts';
+import { remoteOf } from '../../install/git.ts';
+import { pushWarning } from '../../install/sync-schedule.ts';
 
 export interface GuidedSetup {
   readonly context: InitContext;
@@ -199,7 +201,7 @@ async function startMonitoring({ context, run, isLab }: GuidedSetup): Promise<Se
     if (process.geteuid?.() !== 0) return unmonitored('As root, run', EXIT.failed);
     context.log('\nThe ProxWarden service polls the guests every 10 s, and starts when this host boots.');
     if (await askOrDefault(context, 'Install the service?', true))
-      return (await run(['install'])) === EXIT.ok
+      return (await run(['install', ...(await offerSync(context))])) === EXIT.ok
         ? { lines: [], code: EXIT.ok }
         : unmonitored('Fix the error above, then run', EXIT.failed);
   }
@@ -212,6 +214,18 @@ async function startMonitoring({ context, run, isLab }: GuidedSetup): Promise<Se
     // The health of the guests is the poll's result, not its failure.
     polled === EXIT.ok || polled === EXIT.unhealthy || polled === EXIT.inconclusive ? EXIT.ok : EXIT.failed,
   );
+}
+
+/** Returns the flags for `install`. */
+async function offerSync(context: InitContext): Promise<string[]> {
+  const remote = remoteOf(context.dir);
+  if (remote === null) return [];
+  context.log(
+    `\nThe inventory is in a git clone. With \`proxwarden install --sync\`, each valid commit is applied within a minute, so ${pushWarning(remote)}.`,
+  );
+  if (!(await askOrDefault(context, 'Follow that branch?', false))) return [];
+  context.log('Commit and push the new inventory files after this setup.');
+  return ['--sync'];
 }
 
 /** `init` tests one guest at most, and "ready" must not be read as "tested". */

@@ -8,6 +8,7 @@ import { readSecret } from '../../../../../inventory/secrets.ts';
 import { createFile } from '../../../../../util/write-file.ts';
 import { findLabDir } from '../../../../../cli/lab-directory.ts';
 import type { InitContext } from '../types.ts';
+import { keepOutOfGit } from '../../../install/git.ts';
 
 export interface TokenFile {
   readonly path: string;
@@ -79,6 +80,7 @@ function defaultTokenDir(): string {
 
 /** Writes the file with mode 0600, and never overwrites an existing one. Returns a function that undoes the write. */
 export function writeTokenFile({ path, value }: TokenFile): () => void {
+  keepOutOfGit(path);
   try {
     createDirectory(dirname(path));
     createFile(path, `${value}\n`, 0o600);
@@ -95,6 +97,7 @@ export function writeTokenFile({ path, value }: TokenFile): () => void {
  * FailedError.
  */
 export function reserveTokenFile(path: string): void {
+  keepOutOfGit(path);
   try {
     createDirectory(dirname(path));
     // An empty file was left by an interrupted `init`.

@@ -1,5 +1,4 @@
 /** Lets two stand-alone nodes protect each other, and tells how the second one gets its ProxWarden. */
-import { dirname, sep } from 'node:path';
 import { SYSTEM_DIRS } from '../../../../../cli/directories.ts';
 import { onThisHost } from '../../../../../cli/session.ts';
 import { printOut } from '../../../../../cli/terminal/print.ts';
@@ -7,8 +6,6 @@ import type { Inventory } from '../../../../../model/inventory/inventory.ts';
 import { memberName, ownNode, peerOf } from '../../../../../model/inventory/mutual.ts';
 import { FailedError, InputError } from '../../../../../util/errors.ts';
 import { listed, shellWord } from '../../../../../util/text.ts';
-import { hostIn } from '../../../../../util/url.ts';
-import { secretLocations } from '../../../../../inventory/secret-locations.ts';
 import { withKeptOnboot, withMutualPair, withOwnAutostart } from '../../../inventory/edit-pair.ts';
 import { findEssentialGuests } from '../../../observe/essential-guests.ts';
 import { connectCluster } from '../../../../../cli/connect.ts';
@@ -16,6 +13,11 @@ import { editInventoryFile, existingInventory } from '../inventory-file.ts';
 import type { StandaloneNode } from './standalone-nodes.ts';
 import type { InitContext } from '../types.ts';
 import { readRegularText } from '../../../../../util/read-file.ts';
+import { copyCommands } from '../../../../../inventory/copy-command.ts';
+import { findClone } from '../../../../../inventory/read/clone.ts';
+import { SERVICE_DIRS } from '../../../../../system/service-paths.ts';
+import { remoteOf } from '../../../install/git.ts';
+import { scheduledInventory } from '../../../install/sync-schedule.ts';
 
 export const MUTUAL_PRICE =
   "With ProxWarden on both nodes, each protects the other, and you confirm each failover. ProxWarden turns onboot off, and starts a node's guests itself after a boot. If the other node is down then, they wait until you confirm that it is off.";
@@ -122,27 +124,30 @@ export async function tellOtherNode(context: InitContext): Promise<void> {
   const peer = inventory === null || own === null ? null : peerOf(inventory, own.cluster);
   if (inventory === null || own === null || peer === null) return;
   const name = memberName(inventory, peer.cluster);
+  const cloning = cloneCommand(inventory);
   printOut(
     io,
-    `\nTo give ${name} this inventory, install the same version of ProxWarden there, and run on ${name} as root:`,
+    `\nTo give ${name} this inventory, ${cloning === null ? '' : 'commit and push it, '}install the same version of ProxWarden there, and run on ${name} as root:`,
   );
-  io.out(`  ${joinCommand(inventory, own.cluster)}`);
+  io.out(`  ${joinCommand(inventory, own.cluster, cloning)}`);
 }
 
-function joinCommand(inventory: Inventory, from: string): string {
+function joinCommand(inventory: Inventory, from: string, cloning: string | null): string {
   const { dir } = inventory;
-  const host = hostIn(inventory.clusters[from]?.endpoints[0] ?? '').replace(/^[^[].*:.*/, '[$&]');
-  const root = dirname(SYSTEM_DIRS.inventory);
-  const paths = new Set(
-    [dir, ...secretLocations(inventory).files]
-      .map((path) => (path.startsWith(root + sep) ? root : path))
-      .filter((path) => !path.startsWith(dir + sep)),
+  const install = `proxwarden install${dir === SYSTEM_DIRS.inventory ? '' : ` --inventory ${shellWord(dir)}`}`;
+  const copies = copyCommands(inventory, from, { secretsOnly: cloning !== null });
+  return (cloning === null ? [...copies, install] : [cloning, ...copies, `${install} --sync`]).join(' && ');
+}
+
+/** Null: this node does not follow a repository. */
+function cloneCommand({ dir, checkout }: Inventory): string | null {
+  // A new repository has no commit yet that `sync` could record.
+  const isScheduled = (['systemd', 'cron'] as const).some(
+    (kind) => scheduledInventory(SERVICE_DIRS[kind], kind) === dir,
   );
-  return [
-    ...[...paths].flatMap((path) => [
-      ...(path === root ? [] : [`mkdir -p ${shellWord(dirname(path))}`]),
-      `scp -rp ${shellWord(`root@${host}:${path}`)} ${shellWord(dirname(path) + sep)}`,
-    ]),
-    `proxwarden install${dir === SYSTEM_DIRS.inventory ? '' : ` --inventory ${shellWord(dir)}`}`,
-  ].join(' && ');
+  const remote = checkout !== undefined || isScheduled ? remoteOf(dir) : null;
+  if (remote === null) return null;
+  const clone = shellWord(findClone(dir) ?? dir);
+  // The package's empty directory belongs to the service's user.
+  return `(test -d ${clone}/.git || (git clone -b ${shellWord(remote.branch)} -- ${shellWord(remote.url)} ${clone} && chown --reference ${clone}/.git ${clone}))`;
 }

@@ -1,0 +1,199 @@
+/** Tests what `sync` applies, refuses and reports. */
+import assert from 'node:assert/strict';
+import { execSync } from 'node:child_process';
+import { writeFileSync, chmodSync, existsSync, readFileSync, renameSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { syncClone } from '../../../lib/features/sync/act/sync.ts';
+import { readService } from '../../../lib/features/sync/observe/service.ts';
+import { openGit } from '../../../lib/features/sync/system/git.ts';
+import { loadInventoryDirectory } from '../../../lib/inventory/load.ts';
+import { readInventoryDirectory } from '../../../lib/inventory/read/files.ts';
+import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
+import { password } from '../../secrets.ts';
+import { listen } from '../observe/probe-helpers.ts';
+import { cluster, git, guest, repository, write } from './repository.ts';
+
+const REFUSED = 'an inventory change was not applied';
+const APPLIED = 'inventory commit was applied';
+const DB = { 'db.yaml': guest('db', 102) };
+const HOOKED = { 'web.yaml': guest('web', 101, 'hooks: { after: [hooks/a.sh] }') };
+
+/** Runs the git command in the advice. */
+function follow(output: string): void {
+  const command = /`git (-C [^`]*)`/.exec(output)?.[1] ?? assert.fail(output);
+  execSync(`git -c user.name=test -c user.email=test@example.invalid ${command}`, { stdio: 'pipe' });
+}
+
+test('a commit is applied, and names the guests that gain and lose protection', async (t) => {
+  const { clone, push, sync, guests, revision, titles } = repository(t);
+  const commit = push({ ...DB, 'web.yaml': null });
+  assert.match(await sync(0, '--dry-run'), /would apply/);
+  assert.deepEqual([guests(), revision()], [['web'], undefined]);
+  assert.match(await sync(), /Lost protection: web\. Gained protection: db\./);
+  assert.equal(await sync(0, '--quiet'), '');
+  assert.deepEqual([guests(), revision(), titles()], [['db'], { commit, edited: false }, [APPLIED]]);
+  assert.equal(git(clone, 'status', '--short', '--branch'), '## main...origin/main');
+});
+
+for (const [what, files, reason] of [
+  ['an unknown key', { 'db.yaml': guest('db', 102, 'vmdi: 1') }, /clone\/inventory\/db\.yaml:3:.*vmdi/],
+  ['no guest', { 'web.yaml': null }, /has no guests/],
+  ['no directory', { 'web.yaml': null, 'home.yaml': null, 'hooks/a.sh': null }, /has no guests/],
+  ['a deleted hook', { 'hooks/a.sh': null }, /hooks.*does not exist/],
+  ['a missing secret', { 'home.yaml': cluster('file:token') }, /token does not exist/],
+  ['a committed secret', { 'home.yaml': cluster('file:token'), token: 'x' }, /keep it out of git/],
+  ['an unset variable', { 'home.yaml': cluster('env:UNSET') }, /UNSET is not set/],
+] as const)
+  test(`a commit with ${what} changes nothing, and alerts once`, async (t) => {
+    const { clone, push, sync, titles } = repository(t, { ...HOOKED, 'hooks/a.sh': '#!/bin/sh\n' });
+    push(files);
+    assert.match(await sync(2), reason);
+    await sync(2);
+    assert.equal(git(clone, 'status', '--short', '--branch'), '## main...origin/main [behind 1]');
+    assert.deepEqual(titles(), [REFUSED]);
+  });
+
+test('rewound or rewritten history is refused until it is accepted', async (t) => {
+  const { folder, push, sync, guests, titles } = repository(t);
+  push(DB);
+  await sync();
+  git(join(folder, 'author'), 'reset', '--hard', 'HEAD~');
+  git(join(folder, 'author'), 'push', '--force');
+  assert.match(await sync(4), /was rewritten/);
+  push({ 'dns.yaml': guest('dns', 103) });
+  const output = await sync(4);
+  assert.deepEqual(guests(), ['db', 'web']);
+  follow(output);
+  await sync();
+  assert.deepEqual(guests(), ['dns', 'web']);
+  assert.deepEqual(titles(), [APPLIED, REFUSED, 'Resolved: the inventory is up to date']);
+});
+
+test('local edits are shown at once, kept, and validated together with the commit', async (t) => {
+  const { dir, push, sync, guests, revision } = repository(t);
+  await sync();
+  write(dir, { ...HOOKED, 'hooks/a.sh': '#!/bin/sh\n' });
+  assert.equal(revision()?.edited, true);
+  write(dir, { 'local.yaml': guest('local', 102) });
+  push(DB);
+  assert.match(await sync(2), /vmid/);
+  push({ 'db.yaml': guest('db', 103) });
+  assert.match(await sync(), /edited locally/);
+  assert.deepEqual(guests(), ['db', 'local', 'web']);
+  assert.equal(readFileSync(join(dir, 'web.yaml'), 'utf8'), HOOKED['web.yaml']);
+});
+
+test('a conflict with an edited or ignored file changes nothing', async (t) => {
+  const { dir, push, sync, titles } = repository(t, { '.gitignore': 'notes\n' });
+  write(dir, { 'web.yaml': guest('web', 111), notes: 'mine' });
+  push({ 'web.yaml': guest('web', 121), notes: 'theirs' });
+  assert.match(await sync(4), /local edits of inventory\/notes and inventory\/web\.yaml/);
+  push(DB);
+  const output = await sync(4);
+  assert.equal(readFileSync(join(dir, 'notes'), 'utf8'), 'mine');
+  follow(output);
+  await sync();
+  assert.deepEqual(titles(), [REFUSED, APPLIED]);
+});
+
+test('local edits that were merged unchanged are no conflict', async (t) => {
+  const { dir, push, sync, revision } = repository(t);
+  const files = { ...DB, 'web.yaml': guest('web', 111) };
+  write(dir, files);
+  const commit = push(files);
+  await sync();
+  assert.deepEqual(revision(), { commit, edited: false });
+});
+
+test('a local commit counts as an edit, and is kept', async (t) => {
+  const { dir, push, sync, guests } = repository(t);
+  write(dir, { 'web.yaml': guest('www', 101) });
+  git(dir, 'commit', '-am', 'local');
+  assert.match(await sync(), /up to date.*edited locally/);
+  push(DB);
+  follow(await sync(4));
+  await sync();
+  assert.deepEqual(guests(), ['db', 'www']);
+});
+
+test('no program of the commit runs, even where git is set up to run it', async (t) => {
+  const { folder, clone, push, sync } = repository(t);
+  git(clone, 'config', 'core.hooksPath', 'inventory/hooks');
+  git(clone, 'config', 'core.fsmonitor', 'inventory/hooks/a.sh');
+  const program = `#!/bin/sh\ntouch ${folder}/ran\n`;
+  push({ ...HOOKED, 'hooks/a.sh': program, 'hooks/post-merge': program });
+  await sync();
+  assert.ok(!existsSync(join(folder, 'ran')));
+});
+
+test('a poll that has read the old files finds their programs after a sync', async (t) => {
+  const { dir, push, sync } = repository(t, { ...HOOKED, 'hooks/a.sh': '#!/bin/sh\n' });
+  await sync();
+  const read = readInventoryDirectory(dir);
+  const { digest } = loadInventoryDirectory(read, {}).inventory;
+  push({ 'web.yaml': guest('web', 101), 'hooks/a.sh': null });
+  await sync();
+  assert.equal(loadInventoryDirectory(read, {}).inventory.digest, digest);
+});
+
+test(
+  'a .git in a shared directory is ignored unless it belongs to the owner',
+  { skip: process.getuid?.() !== 0 },
+  async (t) => {
+    const { clone, sync, revision } = repository(t);
+    await sync();
+    chmodSync(clone, 0o1777);
+    execSync('chown 1 .git', { cwd: clone });
+    assert.equal(revision(), undefined);
+  },
+);
+
+test('an unreachable remote alerts once after an hour', async (t) => {
+  const { folder, clone, dir, sync, titles } = repository(t);
+  renameSync(join(folder, 'forge'), join(folder, 'away'));
+  const clock = new VirtualClock();
+  const context = { git: openGit(clone, process.env, t.signal), service: await readService(undefined, {}) };
+  for (const [minutes, alerts] of [
+    [0, 0],
+    [59, 0],
+    [1, 1],
+    [600, 1],
+  ] as const) {
+    await clock.run(clock.sleep(minutes * 60_000));
+    await assert.rejects(syncClone({ ...context, dir, clock, dryRun: false }), { exitCode: 5 });
+    assert.equal(titles()?.length, alerts);
+  }
+  renameSync(join(folder, 'away'), join(folder, 'forge'));
+  await sync();
+  assert.equal(titles()?.at(-1), "Resolved: the inventory's repository is reachable");
+});
+
+test("git's stored credentials are used, and nobody is asked for them", async (t) => {
+  const { folder, clone, push, sync, guests } = repository(t);
+  const server = createServer(({ headers, url = '' }, response) => {
+    const file = join(folder, 'forge', url.replace(/\?.*/, ''));
+    if (headers.authorization !== `Basic ${Buffer.from(`reader:${password()}`).toString('base64')}`)
+      response.writeHead(401, { 'WWW-Authenticate': 'Basic realm="git"' }).end();
+    else if (existsSync(file)) response.end(readFileSync(file));
+    else response.writeHead(404).end();
+  });
+  const host = `127.0.0.1:${await listen(t, server)}`;
+  push(DB);
+  git(join(folder, 'forge'), 'update-server-info');
+  git(clone, 'remote', 'set-url', 'origin', `http://reader@${host}/`);
+  write(folder, {
+    ask: `#!/bin/sh\ntouch ${folder}/asked\n`,
+    '.gitconfig': `[credential]\nhelper = store\n[core]\naskPass = ${folder}/ask\n`,
+  });
+  assert.doesNotMatch(await sync(5), /reader/);
+  assert.ok(!existsSync(join(folder, 'asked')));
+  writeFileSync(
+    join(folder, '.git-credentials'),
+    `http://reader:${encodeURIComponent(password())}@${host}\n`,
+    { mode: 0o600 },
+  );
+  await sync();
+  assert.deepEqual(guests(), ['db', 'web']);
+});
