@@ -205,7 +205,11 @@ export async function openSession(
     },
     end: () => screen.end(),
   };
-  const clients = await connectClusters(inventory, { ...invocation, runtime }, { lenient: options.lenient ?? false });
+  const clients = await connectClusters(
+    inventory,
+    { ...invocation, runtime },
+    { lenient: options.lenient ?? false },
+  );
   const apis = withOneWitnessQuery(clients, inventory, { state, clock: runtime.clock });
   const timeouts = createTimeoutCache(runtime.clock, signal);
   for (const text of options.quiet === true ? [] : inventory.warnings)

@@ -138,7 +138,7 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
     problems: [...[...twice].flatMap(([name, text]) => (isSelected(name) ? [text] : [])), ...problems],
     ...revisionOf(inventory),
     [INTERNAL]: {
- syncWarnings: syncWarnings(inventory, now),
+      syncWarnings: syncWarnings(inventory, now),
       instances: instanceStatus(inventory, assessments, observation),
       graceLines: graceLines({ inventory, state, nodes, busy, now }),
       unprotected: only === undefined ? unprotectedLines(inventory, state, observation) : [],

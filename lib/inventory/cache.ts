@@ -53,7 +53,12 @@ export async function openCachedInventory(
   if (file !== null && key !== null) {
     const cached = readCacheFile(file);
     if (hasKey(cached, key) && lookupsStillMatch(cached.sought, folder, env))
-      return { inventory: { ...cached.inventory, ...(checkout === undefined ? {} : { checkout }) }, saveCache: () => undefined, folder, sourceDigest };
+      return {
+        inventory: { ...cached.inventory, ...(checkout === undefined ? {} : { checkout }) },
+        saveCache: () => undefined,
+        folder,
+        sourceDigest,
+      };
   }
   const { loadInventoryDirectory } = await import('./load.ts');
   const { inventory, sought } = loadInventoryDirectory(folder, env);
@@ -63,7 +68,11 @@ export async function openCachedInventory(
     sourceDigest,
     saveCache() {
       if (file !== null && key !== null)
-        writeCacheFile(file, { key, sought, inventory: { ...inventory, checkout: undefined } } satisfies CacheEntry);
+        writeCacheFile(file, {
+          key,
+          sought,
+          inventory: { ...inventory, checkout: undefined },
+        } satisfies CacheEntry);
     },
   };
 }
@@ -75,7 +84,11 @@ function digestOfSources({ root, sources }: InventoryDirectory): string {
 }
 
 /** Whether all file look-ups still have the same result. A program may have been removed, or replaced by a symlink. */
-function lookupsStillMatch(sought: readonly FileLookup[], { root, snapshot }: InventoryDirectory, env: Env): boolean {
+function lookupsStillMatch(
+  sought: readonly FileLookup[],
+  { root, snapshot }: InventoryDirectory,
+  env: Env,
+): boolean {
   const finder = new FileFinder(root, allowedPrograms(env), snapshot);
   return sought.every(({ kind, written, found }) => isDeepStrictEqual(finder[kind](written), found));
 }

@@ -8,11 +8,12 @@ import { pathInSnapshot, snapshotDir } from './read/clone.ts';
 
 export function withPinnedFiles(
   runtime: Runtime,
-  { dir, checkout }: Pick<Inventory, 'dir' | 'checkout'>,
+  { checkout }: Pick<Inventory, 'checkout'>,
   revision: Revision | undefined = checkout?.revision,
 ): Runtime {
   if (checkout === undefined || revision === undefined) return runtime;
-  const pin = (path: string): string => pathInSnapshot(path, dir, snapshotDir(checkout.clone, revision.commit));
+  const pin = (path: string): string =>
+    pathInSnapshot(path, checkout.clone, snapshotDir(checkout.clone, revision.commit));
   const pinTls = (tls: Tls): Tls => (tls.kind === 'ca' ? { ...tls, path: pin(tls.path) } : tls);
   const pinCheck = (spec: ProbeSpec): ProbeSpec => {
     if (spec.kind === 'exec') return { ...spec, path: pin(spec.path) };

@@ -21,13 +21,19 @@ export function secretLocations({ clusters, guests, notify, heartbeat }: Invento
     if ('kind' in value && value.kind === 'env' && 'name' in value && typeof value.name === 'string')
       variables.add(value.name);
     const inFile = 'kind' in value && (value.kind === 'file' || value.kind === 'ca');
-    if (inFile && 'path' in value && typeof value.path === 'string') { files.add(value.path);
- if (value.kind === 'file') secretFiles.add(value.path); }
+    if (inFile && 'path' in value && typeof value.path === 'string') {
+      files.add(value.path);
+      if (value.kind === 'file') secretFiles.add(value.path);
+    }
     for (const inner of Object.values(value)) visit(inner);
   };
   visit([clusters, notify, heartbeat, Object.values(guests).map(({ checks }) => checks)]);
   for (const { shell } of Object.values(clusters))
     if (shell?.kind === 'ssh')
       for (const path of [shell.key, shell.knownHosts]) if (path !== null) files.add(path);
-  return { variables: [...variables].toSorted(), files: [...files].toSorted(), secretFiles: [...secretFiles] };
+  return {
+    variables: [...variables].toSorted(),
+    files: [...files].toSorted(),
+    secretFiles: [...secretFiles],
+  };
 }

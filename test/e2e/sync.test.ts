@@ -10,6 +10,7 @@ import { listen, tempFolder } from '../integration/observe/probe-helpers.ts';
 import { cluster, git, guest, publish, repository, write } from '../integration/sync/repository.ts';
 import { inProcess, openInside } from './in-process.ts';
 import { COMMAND, proxwarden, told, until } from './stage.ts';
+import { scratchFolder } from '../scratch.ts';
 
 const AS_ROOT = { skip: process.getuid?.() !== 0 && 'needs root' };
 
@@ -158,7 +159,7 @@ test(
   "sync is opt-in, respects the unit's sandbox, and ends with --sync=false or uninstall",
   AS_ROOT,
   async (t) => {
-    const { folder, clone, dir, push, sync, revision } = repository(t);
+    const { folder, clone, dir, push, sync, revision } = repository(t, {}, scratchFolder('sync'));
     const units = join(folder, 'units');
     mkdirSync(units);
     const filesAfter = async (...words: string[]): Promise<number> => {

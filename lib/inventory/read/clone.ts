@@ -39,11 +39,11 @@ export function readSyncRecord(clone: string): SyncRecord | null {
   }
 }
 
-/** The snapshot's version of a file in the inventory directory `dir`, or else the file itself. */
-export function pathInSnapshot(path: string, dir: string, snapshot: string): string {
-  const saved = join(snapshot, relative(dir, path));
+/** The snapshot's version of a file in the clone, or else the file itself. */
+export function pathInSnapshot(path: string, clone: string, snapshot: string): string {
+  const saved = join(snapshot, relative(clone, path));
   // Files that git does not track are only links there.
-  return path.startsWith(dir + sep) && trySyscall(() => realpathSync(saved)) === saved ? saved : path;
+  return path.startsWith(clone + sep) && trySyscall(() => realpathSync(saved)) === saved ? saved : path;
 }
 
 /** Undefined: the file cannot be read. */

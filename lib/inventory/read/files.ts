@@ -50,12 +50,14 @@ export function readInventoryDirectory(dir: string): InventoryDirectory {
 
 function readCheckout(dir: string, clone: string, record: Checkout['record']): InventoryDirectory {
   const { commit, files, applying } = record;
-  const snapshot = snapshotDir(clone, commit);
+  const snapshot = join(snapshotDir(clone, commit), record.inventory);
   const from = applying === null ? dir : snapshot;
   const folder = readSnapshot(dir, from);
   const edited =
     folder.sources.some(({ file }) => !Object.hasOwn(files, basename(file))) ||
-    Object.entries(files).some(([path, digest]) => digest === null || fileDigest(join(from, path)) !== digest);
+    Object.entries(files).some(
+      ([path, digest]) => digest === null || fileDigest(join(from, path)) !== digest,
+    );
   return { ...folder, snapshot, checkout: { clone, record, revision: { commit, edited } } };
 }
 
@@ -133,7 +135,6 @@ export function findWorldWritable(root: string): { readonly path: string; readon
   }
   return null;
 }
-
 
 export function isInventoryFile(name: string): boolean {
   return !name.startsWith('.') && /\.ya?ml$/i.test(name);

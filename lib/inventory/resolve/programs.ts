@@ -52,7 +52,9 @@ export class FileFinder {
     const found = findProgram(snapshot, this.#allowed, written);
     if ('path' in found) return { path: join(this.#root, relative(snapshot, found.path)) };
     // A program that git does not track is a link to the original there.
-    const [saved, original] = [snapshot, this.#root].map((dir) => trySyscall(() => realpathSync(join(dir, written))));
+    const [saved, original] = [snapshot, this.#root].map((dir) =>
+      trySyscall(() => realpathSync(join(dir, written))),
+    );
     return saved === original ? null : found;
   }
 

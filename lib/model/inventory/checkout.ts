@@ -38,7 +38,9 @@ export const SyncRecord = z.object({
   files: z.record(z.string(), z.string().nullable()),
   ranAt: z.number(),
   /** Set while git rewrites `paths`, which are relative to the clone. */
-  applying: z.object({ at: z.number(), commit: CommitId, paths: z.array(z.string()), message: SyncMessage }).nullable(),
+  applying: z
+    .object({ at: z.number(), commit: CommitId, paths: z.array(z.string()), message: SyncMessage })
+    .nullable(),
   /** Why the upstream commit is not applied. */
   refusal: SyncProblem.nullable(),
   /** Why the remote cannot be fetched. */
@@ -65,6 +67,8 @@ export function revisionText({ commit, edited }: Revision): string {
 }
 
 /** For spreading into stored or printed data, which has no such field without `sync`. */
-export function revisionOf({ checkout }: { readonly checkout?: Checkout | undefined }): { revision?: Revision } {
+export function revisionOf({ checkout }: { readonly checkout?: Checkout | undefined }): {
+  revision?: Revision;
+} {
   return checkout === undefined ? {} : { revision: checkout.revision };
 }

@@ -76,4 +76,3 @@ export function assertOnClusterFs({ dir }: StateLocation): void {
 function isWithin(path: string, folder: string): boolean {
   return path === folder || path.startsWith(`${folder}/`);
 }
-

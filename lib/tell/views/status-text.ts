@@ -59,7 +59,7 @@ export interface Status {
   /** Set if `sync` follows the inventory. */
   readonly revision?: Revision;
   readonly [INTERNAL]?: {
- readonly syncWarnings?: readonly string[];
+    readonly syncWarnings?: readonly string[];
     readonly graceLines: readonly string[];
     readonly unprotected?: readonly string[];
     readonly instances?: InstanceStatus;

@@ -12,6 +12,9 @@ import {
   twoNodes,
   type Replies,
 } from './init-two-nodes-stage.ts';
+import { git, publish, write } from '../sync/repository.ts';
+import { tempFolder } from '../observe/probe-helpers.ts';
+import { inProcess } from '../../e2e/in-process.ts';
 
 const SERVERS = [LOCAL, serverOn('pve1'), serverOn('pve2')];
 const NAS = { id: 'nas', type: 'nfs', content: ['backup'], shared: true, export: 'nas', server: '10.0.0.9' };
@@ -84,6 +87,23 @@ test('on a node, one run sets up a mutual pair, and prints the command for the o
   );
   for (const node of ['pve1', 'pve2'])
     assert.ok(!output.includes(readFileSync(`${folder}/${node}.token`, 'utf8').trim().replace(/.*=/, '')));
+});
+
+test('in a clone, init offers sync, hides the secrets from git, and lets the other node clone', async (t) => {
+  const { run, folder, dir } = twoNodes(t, HOME, 'pve1');
+  write(folder, { README: '' });
+  publish(folder, tempFolder(t), '');
+  // The stage has no `install`, so accepting the service installs nothing.
+  const replies = operator([/Fix this now/, 'no'], [/Install the service/, 'yes']);
+  const { output } = await run(`init --token-file ${folder}/pve1.token`, replies);
+  if (process.getuid?.() === 0)
+    assert.match(output, /whoever can push to the branch main .*\nFollow that branch\? .*\[no?]/i);
+  assert.equal(git(folder, 'status', '--short'), '?? inventory/');
+
+  assert.equal((await inProcess(['sync', '--inventory', dir])).code, EXIT.ok);
+  const joined = (await run('init --pair mutual', operator())).output;
+  assert.match(joined, /git clone -b main .*scp .*pve2\.token.* proxwarden install .* --sync\n$/);
+  assert.doesNotMatch(joined, /inventory\.incoming/);
 });
 
 test('on a third machine, the same run sets up an automatic pair', async (t) => {

@@ -12,6 +12,7 @@ import { COMMANDS } from '../../../scripts/commands.ts';
 import { inProcess, openInside } from '../../e2e/in-process.ts';
 import { inWorker, serve, Workers } from '../../scenarios/harness/workers.ts';
 import { keyPaths, keysOfScenario } from './output/record.ts';
+import { repository } from '../sync/repository.ts';
 
 const KEYS = join('test', 'integration', 'contract', 'output', 'keys.txt');
 
@@ -113,6 +114,7 @@ async function keysOfRealRuns(t: TestContext): Promise<string[]> {
   const folders = ['--inventory', resolve('inventory/example'), '--state', stage.state];
   const outputs = {
     lab: await inProcess(['lab', 'status', '--inventory', stage.dir, '--json']),
+    sync: await inProcess(['sync', '--inventory', repository(t).dir, '--json']),
     install: await inProcess(['install', ...dir, ...folders, '--user', userInfo().username]),
     uninstall: await inProcess(['uninstall', ...dir]),
   };

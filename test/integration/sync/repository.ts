@@ -1,13 +1,13 @@
 /** Real repositories: a forge, an author's clone, and the clone of a ProxWarden host. */
+import { tmpdir } from 'node:os';
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { chmodSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, chmodSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { readSyncRecord } from '../../../lib/inventory/read/clone.ts';
 import { inProcess } from '../../e2e/in-process.ts';
 import { told, type Ends } from '../../e2e/stage.ts';
-import { scratchFolder } from '../../scratch.ts';
 import { tokenSecret } from '../../secrets.ts';
 
 /** By path; null deletes the file. */
@@ -29,7 +29,7 @@ export function write(dir: string, files: Files): void {
 }
 
 export function guest(name: string, vmid: number, more = ''): string {
-  return `cluster: home\nguests:\n  ${name}: { vmid: ${vmid}, nodes: [pve2], checks: [tcp: '127.0.0.1:${vmid}'], ${more} }\n`;
+  return `cluster: home\ndefaults: { backup: { storage: nas }, failover: { restoreStorage: local } }\nguests:\n  ${name}: { vmid: ${vmid}, nodes: [pve2], checks: [tcp: '127.0.0.1:${vmid}'], ${more} }\n`;
 }
 
 export function cluster(token: string): string {
@@ -55,8 +55,11 @@ export function publish(clone: string, folder: string, below: string): (files: F
   };
 }
 
-export function repository(t: Ends, files: Files = {}) {
-  const folder = scratchFolder('sync');
+export function repository(
+  t: Ends,
+  files: Files = {},
+  folder = mkdtempSync(join(tmpdir(), 'proxwarden-sync-')),
+) {
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   chmodSync(folder, 0o755);
   const clone = join(folder, 'clone');

@@ -14,6 +14,8 @@ import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import { password } from '../../secrets.ts';
 import { listen } from '../observe/probe-helpers.ts';
 import { cluster, git, guest, repository, write } from './repository.ts';
+import { withPinnedFiles } from '../../../lib/inventory/pin-files.ts';
+import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
 
 const REFUSED = 'an inventory change was not applied';
 const APPLIED = 'inventory commit was applied';
@@ -38,7 +40,7 @@ test('a commit is applied, and names the guests that gain and lose protection', 
 });
 
 for (const [what, files, reason] of [
-  ['an unknown key', { 'db.yaml': guest('db', 102, 'vmdi: 1') }, /clone\/inventory\/db\.yaml:3:.*vmdi/],
+  ['an unknown key', { 'db.yaml': guest('db', 102, 'vmdi: 1') }, /clone\/inventory\/db\.yaml:4:.*vmdi/],
   ['no guest', { 'web.yaml': null }, /has no guests/],
   ['no directory', { 'web.yaml': null, 'home.yaml': null, 'hooks/a.sh': null }, /has no guests/],
   ['a deleted hook', { 'hooks/a.sh': null }, /hooks.*does not exist/],
@@ -129,13 +131,17 @@ test('no program of the commit runs, even where git is set up to run it', async 
 });
 
 test('a poll that has read the old files finds their programs after a sync', async (t) => {
-  const { dir, push, sync } = repository(t, { ...HOOKED, 'hooks/a.sh': '#!/bin/sh\n' });
+  const hook = '#!/bin/sh\ncat "$(dirname "$0")/../../common"\n';
+  const { dir, push, sync } = repository(t, { ...HOOKED, 'hooks/a.sh': hook, '../common': 'found' });
   await sync();
   const read = readInventoryDirectory(dir);
   const { digest } = loadInventoryDirectory(read, {}).inventory;
   push({ 'web.yaml': guest('web', 101), 'hooks/a.sh': null });
   await sync();
-  assert.equal(loadInventoryDirectory(read, {}).inventory.digest, digest);
+  const { inventory } = loadInventoryDirectory(read, {});
+  assert.equal(inventory.digest, digest);
+  const request = { file: join(dir, 'hooks/a.sh'), args: [], env: {}, stdin: '', timeoutMs: 20_000 };
+  assert.equal((await withPinnedFiles(systemRuntime({}), inventory).exec(request)).stdout, 'found');
 });
 
 test(
@@ -185,15 +191,13 @@ test("git's stored credentials are used, and nobody is asked for them", async (t
   git(clone, 'remote', 'set-url', 'origin', `http://reader@${host}/`);
   write(folder, {
     ask: `#!/bin/sh\ntouch ${folder}/asked\n`,
-    '.gitconfig': `[credential]\nhelper = store\n[core]\naskPass = ${folder}/ask\n`,
+    '.gitconfig': `[credential]\nhelper = store --file ${folder}/git.password\n[core]\naskPass = ${folder}/ask\n`,
   });
   assert.doesNotMatch(await sync(5), /reader/);
   assert.ok(!existsSync(join(folder, 'asked')));
-  writeFileSync(
-    join(folder, '.git-credentials'),
-    `http://reader:${encodeURIComponent(password())}@${host}\n`,
-    { mode: 0o600 },
-  );
+  writeFileSync(join(folder, 'git.password'), `http://reader:${encodeURIComponent(password())}@${host}\n`, {
+    mode: 0o600,
+  });
   await sync();
   assert.deepEqual(guests(), ['db', 'web']);
 });

@@ -216,6 +216,11 @@ const WAITS: Readonly<Record<string, Listed>> = {
   },
   'lib/features/setup/install/managed-files.ts': regular,
   'lib/system/service-paths.ts': ofRoot,
+  'lib/features/setup/install/git.ts': regular,
+  'lib/features/setup/install/sync-schedule.ts': regular,
+  'lib/features/sync/act/files.ts': regular,
+  'lib/features/sync/observe/service.ts': regular,
+  'lib/inventory/read/clone.ts': regular,
   'lib/inventory/read/files.ts': regular,
   'lib/util/cache-file.ts': { ...regular, tests: [FILES, 'unit/inventory/cache.test.ts'] },
   'lib/inventory/program-digests.ts': {

@@ -1,12 +1,12 @@
 /** Fast-forwards the work tree while the polls read a snapshot, and repairs it after an interruption. */
 import { lstatSync, renameSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { relative, join } from 'node:path';
 import { snapshotDir, syncPath } from '../../../inventory/read/clone.ts';
 import type { SyncRecord } from '../../../model/inventory/checkout.ts';
 import { syncDirectory } from '../../../util/directory.ts';
 import { changedPaths, filesOf } from '../observe/history.ts';
 import { GIT_TIMEOUT_MS, type Git } from '../system/git.ts';
-import { contentOf, flush, incomingDir, mirror } from './files.ts';
+import { withParents, contentOf, flush, incomingDir, mirror } from './files.ts';
 import type { Update } from './prepare.ts';
 
 type Applying = NonNullable<SyncRecord['applying']>;
@@ -19,8 +19,10 @@ const FILE_TIME_SLACK_MS = 50;
 /** Saves the files of the current `commit`, and what a repair needs. */
 export function saveSnapshot(clone: string, dir: string, commit: string, { kept, paths }: Update): void {
   const draft = syncPath(clone, 'work', 'snapshot');
-  mirror(dir, draft, { kept });
-  flush(draft, kept);
+  // The rest of the clone is linked, since a hook may use files beside the inventory directory.
+  const saved = withParents([...kept].map((path) => join(relative(clone, dir), path)));
+  mirror(clone, draft, { kept: saved });
+  flush(draft, saved);
   flush(incomingDir(clone), paths);
   renameSync(draft, snapshotDir(clone, commit));
   syncDirectory(syncPath(clone, 'snapshots'));
@@ -29,7 +31,15 @@ export function saveSnapshot(clone: string, dir: string, commit: string, { kept,
 export async function fastForward(git: Git, { commit, paths, merged }: Update): Promise<void> {
   // git accepts an edit that equals the commit only if it is staged.
   await git.forPaths(merged, 'update-index', '--add', '--remove');
-  await git.run('merge', '--quiet', '--ff-only', '--no-squash', '--no-autostash', '--no-overwrite-ignore', commit);
+  await git.run(
+    'merge',
+    '--quiet',
+    '--ff-only',
+    '--no-squash',
+    '--no-autostash',
+    '--no-overwrite-ignore',
+    commit,
+  );
   flush(git.clone, paths);
 }
 
@@ -48,8 +58,18 @@ export async function repair(git: Git, { paths }: Applying): Promise<void> {
   });
   for (const path of written)
     if (!tracked.has(path) && contentOf(join(clone, path)) !== null) rmSync(join(clone, path));
-  await git.forPaths(written.filter((path) => staged.includes(path)), 'reset', '--quiet', 'HEAD');
-  await git.forPaths(written.filter((path) => tracked.has(path)), 'checkout', '--quiet', 'HEAD');
+  await git.forPaths(
+    written.filter((path) => staged.includes(path)),
+    'reset',
+    '--quiet',
+    'HEAD',
+  );
+  await git.forPaths(
+    written.filter((path) => tracked.has(path)),
+    'checkout',
+    '--quiet',
+    'HEAD',
+  );
   flush(clone, written);
 }
 

@@ -1,5 +1,14 @@
 /** Writes the files in `.git/proxwarden/`. Throws the system's errors. */
-import { copyFileSync, linkSync, lstatSync, mkdirSync, readdirSync, readlinkSync, rmSync, symlinkSync } from 'node:fs';
+import {
+  copyFileSync,
+  linkSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readlinkSync,
+  rmSync,
+  symlinkSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { snapshotDir, syncPath } from '../../../inventory/read/clone.ts';
 import type { SyncRecord } from '../../../model/inventory/checkout.ts';

@@ -25,7 +25,6 @@ export interface Update {
   readonly inventory: Inventory;
 }
 
-
 /** Those of the clone's paths that are in `dir`, relative to `dir`. */
 export function pathsWithin(clone: string, dir: string, paths: Iterable<string>): string[] {
   return [...paths]
@@ -47,7 +46,11 @@ export function currentInventory(dir: string, service: Service): Inventory | nul
 export async function prepareUpdate(
   git: Git,
   commit: string,
-  { dir, service, current }: { readonly dir: string; readonly service: Service; readonly current: Inventory | null },
+  {
+    dir,
+    service,
+    current,
+  }: { readonly dir: string; readonly service: Service; readonly current: Inventory | null },
 ): Promise<Update> {
   const { clone } = git;
   const changed = await changedPaths(git, 'HEAD', commit);
@@ -83,11 +86,16 @@ export async function prepareUpdate(
 }
 
 /** Rejects with BlockedError if the commit changes a file that was edited in another way. */
-async function mergedEdits(git: Git, changed: readonly string[], tracked: ReadonlySet<string>): Promise<string[]> {
+async function mergedEdits(
+  git: Git,
+  changed: readonly string[],
+  tracked: ReadonlySet<string>,
+): Promise<string[]> {
   const [staged, unstaged] = [await changedPaths(git, '--cached'), await changedPaths(git)];
   const local = (path: string): Buffer | null => contentOf(join(git.clone, path));
   const edited = changed.filter(
-    (path) => staged.includes(path) || unstaged.includes(path) || (!tracked.has(path) && local(path) !== null),
+    (path) =>
+      staged.includes(path) || unstaged.includes(path) || (!tracked.has(path) && local(path) !== null),
   );
   const conflicts = edited.filter(
     (path) =>

@@ -10,10 +10,32 @@ import { shortCommit, type SyncRecord } from '../../../model/inventory/checkout.
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import { ticketLock } from '../../../state/lock/ticket-lock.ts';
 import type { Clock } from '../../../util/clock.ts';
-import { errnoOf, FailedError, InconclusiveError, InputError, LockedError, messageOf, ProxwardenError } from '../../../util/errors.ts';
+import {
+  errnoOf,
+  FailedError,
+  InconclusiveError,
+  InputError,
+  LockedError,
+  messageOf,
+  ProxwardenError,
+} from '../../../util/errors.ts';
 import { redact } from '../../../util/redact.ts';
-import { appliedMessage, compareProtection, withMessage, withoutProblem, withProblem, type ProtectionChange } from '../decide/messages.ts';
-import { assertFastForward, changedPaths, filesOf, readBase, readUpstream, type Upstream } from '../observe/history.ts';
+import {
+  appliedMessage,
+  compareProtection,
+  withMessage,
+  withoutProblem,
+  withProblem,
+  type ProtectionChange,
+} from '../decide/messages.ts';
+import {
+  assertFastForward,
+  changedPaths,
+  filesOf,
+  readBase,
+  readUpstream,
+  type Upstream,
+} from '../observe/history.ts';
 import type { Service } from '../observe/service.ts';
 import type { Git } from '../system/git.ts';
 import { fastForward, removeStaleLocks, repair, saveSnapshot } from './apply.ts';
@@ -79,7 +101,8 @@ async function fetchAndApply(context: SyncContext): Promise<SyncResult> {
     return { upstream: upstream.name, commit, change };
   } catch (thrown) {
     const error = explained(thrown, git.clone);
-    const why = error instanceof InventoryError ? error.problems.map(formatProblem).join('; ') : error.message;
+    const why =
+      error instanceof InventoryError ? error.problems.map(formatProblem).join('; ') : error.message;
     const text = redact(commit === null ? why : `commit ${shortCommit(commit)} was not applied: ${why}`);
     const next = error.hint ?? 'fix that in a new commit, or on this host';
     // A conflict lasts through later commits, but each invalid commit is news to its author.
@@ -93,7 +116,10 @@ async function fetchAndApply(context: SyncContext): Promise<SyncResult> {
 }
 
 /** Returns the upstream commit. Rejects with InconclusiveError. */
-async function fetchUpstream(context: SyncContext, { name, ref, remote, remoteRef }: Upstream): Promise<string> {
+async function fetchUpstream(
+  context: SyncContext,
+  { name, ref, remote, remoteRef }: Upstream,
+): Promise<string> {
   const { git } = context;
   const flags = ['--quiet', '--no-tags', '--no-recurse-submodules', '--no-write-fetch-head'];
   const { failure } = await git.attempt('fetch', ...flags, '--', remote, `+${remoteRef}:${ref}`);
@@ -105,7 +131,11 @@ async function fetchUpstream(context: SyncContext, { name, ref, remote, remoteRe
   return git.run('rev-parse', '--verify', `${ref}^{commit}`);
 }
 
-async function applyCommit(context: SyncContext, upstream: Upstream, commit: string): Promise<ProtectionChange | null> {
+async function applyCommit(
+  context: SyncContext,
+  upstream: Upstream,
+  commit: string,
+): Promise<ProtectionChange | null> {
   const { git, dir, service, clock, dryRun } = context;
   const base = await readBase(git, upstream);
   if (base === commit) return null;
@@ -142,7 +172,9 @@ async function recordWorkTree(
   const tracked = pathsWithin(clone, dir, await filesOf(git, commit));
   const edited = pathsWithin(clone, dir, await changedPaths(git, commit));
   const programs = inventory === null ? [] : inventoryPrograms(inventory).map((path) => relative(dir, path));
-  const used = [...readdirSync(dir).filter(isInventoryFile), ...programs].filter((path) => tracked.includes(path));
+  const used = [...readdirSync(dir).filter(isInventoryFile), ...programs].filter((path) =>
+    tracked.includes(path),
+  );
   const files = [...used, ...edited].map(
     (path) => [path, edited.includes(path) ? null : (fileDigest(join(dir, path)) ?? null)] as const,
   );
@@ -158,7 +190,10 @@ async function recordWorkTree(
     outage,
     messages,
   };
-  writeRecord(clone, applying?.commit === commit ? withMessage({ ...record, refusal: null }, applying.message) : record);
+  writeRecord(
+    clone,
+    applying?.commit === commit ? withMessage({ ...record, refusal: null }, applying.message) : record,
+  );
   removeTree(snapshotDir(clone, commit));
 }
 

@@ -27,11 +27,14 @@ export interface ProtectionChange {
 export function compareProtection(before: Inventory | null, after: Inventory): ProtectionChange {
   if (before === null) return { gained: [], lost: [], text: 'It replaces an invalid inventory.' };
   const changes = protectionChanges({ inventory: before, programs: {} }, { inventory: after, programs: {} });
-  const isProtected = (name: string): boolean => [before, after].some(({ guests }) => guests[name]?.mode === 'protect');
+  const isProtected = (name: string): boolean =>
+    [before, after].some(({ guests }) => guests[name]?.mode === 'protect');
   const gained = changes.filter(({ kind, subject }) => kind === 'gains' && isProtected(subject));
   const lost = changes.filter(({ kind, subject }) => kind === 'loses' && isProtected(subject));
   const sentence = (label: string, group: typeof changes): string[] => {
-    const names = group.map(({ subject, short }) => (short === undefined ? subject : `${subject} (${short})`));
+    const names = group.map(({ subject, short }) =>
+      short === undefined ? subject : `${subject} (${short})`,
+    );
     return names.length === 0 ? [] : [`${label}: ${listed(names, MAX_NAMES)}.`];
   };
   return {
@@ -41,13 +44,21 @@ export function compareProtection(before: Inventory | null, after: Inventory): P
       ...sentence('Lost protection', lost),
       ...sentence('Gained protection', gained),
       ...(lost.length + gained.length === 0 ? ['No guest gained or lost protection.'] : []),
-      ...sentence('Changed', changes.filter((change) => !gained.includes(change) && !lost.includes(change))),
+      ...sentence(
+        'Changed',
+        changes.filter((change) => !gained.includes(change) && !lost.includes(change)),
+      ),
     ].join(' '),
   };
 }
 
 export function appliedMessage(commit: string, { lost, text }: ProtectionChange, at: number): SyncMessage {
-  return { at, isWarning: lost.length > 0, title: `inventory commit ${shortCommit(commit)} was applied`, text };
+  return {
+    at,
+    isWarning: lost.length > 0,
+    title: `inventory commit ${shortCommit(commit)} was applied`,
+    text,
+  };
 }
 
 export function withMessage(record: SyncRecord, message: SyncMessage): SyncRecord {
@@ -69,12 +80,23 @@ export function withProblem(
   const text = plainText(full, 600);
   const updated = { ...record, [kind]: { key, since, isReported, text } };
   if (isReported === wasReported) return updated;
-  return withMessage(updated, { at, isWarning: true, title, text: `${text}. The current inventory stays in use.`, next });
+  return withMessage(updated, {
+    at,
+    isWarning: true,
+    title,
+    text: `${text}. The current inventory stays in use.`,
+    next,
+  });
 }
 
 export function withoutProblem(record: SyncRecord, kind: keyof typeof PROBLEMS): SyncRecord {
   const updated = { ...record, [kind]: null };
   return record[kind]?.isReported === true
-    ? withMessage(updated, { at: record.ranAt, isWarning: false, title: `Resolved: ${PROBLEMS[kind].over}`, text: '' })
+    ? withMessage(updated, {
+        at: record.ranAt,
+        isWarning: false,
+        title: `Resolved: ${PROBLEMS[kind].over}`,
+        text: '',
+      })
     : updated;
 }

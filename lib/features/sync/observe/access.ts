@@ -54,7 +54,9 @@ export function accessProblems(
       .filter((name) => (service.env[name] ?? '') === '' && used?.variables.includes(name) !== true)
       .map((name) => `the variable ${name} is not set → ${service.variableAdvice}`),
     ...(service.isSandboxed && Object.values(next.clusters).some(({ shell }) => shell?.kind === 'local')
-      ? ["`shell: local` does not work in the service's sandbox → pull the commit manually, then run `proxwarden install --user root`"]
+      ? [
+          "`shell: local` does not work in the service's sandbox → pull the commit manually, then run `proxwarden install --user root`",
+        ]
       : []),
   ];
 }
@@ -72,7 +74,8 @@ function whyNoSecret(real: string, shown: string, service: Service): string | nu
   if (!allows(file, READ, service))
     return `is not readable by user ${service.user} → run \`chown ${service.user} ${shellWord(shown)}\``;
   const unusable = 'contains no usable secret → store only the secret, on one line';
-  if (![0, file.uid].includes(process.getuid?.() ?? 0)) return file.isFile() && file.size > 0 ? null : unusable;
+  if (![0, file.uid].includes(process.getuid?.() ?? 0))
+    return file.isFile() && file.size > 0 ? null : unusable;
   try {
     readSecret({ kind: 'file', path: real }, {});
     return null;

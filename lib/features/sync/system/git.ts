@@ -27,6 +27,7 @@ const SETTINGS = [
   'core.hooksPath=/dev/null',
   'core.fsmonitor=',
   'submodule.recurse=false',
+  'diff.autoRefreshIndex=true',
   'core.fsync=all',
   // systemd would kill a background process, and its locks would stay.
   'gc.autoDetach=false',
@@ -55,7 +56,11 @@ export function openGit(clone: string, env: Runtime['env'], signal: AbortSignal,
     value !== undefined && INHERITED.test(name) ? [[name, value] as const] : [],
   );
   const $ = sh({
-    env: { ...Object.fromEntries(inherited), ...ENVIRONMENT, ...(index === undefined ? {} : { GIT_INDEX_FILE: index }) },
+    env: {
+      ...Object.fromEntries(inherited),
+      ...ENVIRONMENT,
+      ...(index === undefined ? {} : { GIT_INDEX_FILE: index }),
+    },
     timeoutMs: GIT_TIMEOUT_MS,
     signal,
   });
