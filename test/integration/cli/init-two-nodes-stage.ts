@@ -4,7 +4,7 @@ import { setMaxListeners } from 'node:events';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { main, type Commands } from '../../../lib/cli/main.ts';
+import { main } from '../../../lib/cli/main.ts';
 import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { labDispatcher } from '../../../lib/lab/dispatcher.ts';
@@ -19,22 +19,30 @@ import { routeTo } from '../../scenarios/harness/routes.ts';
 import { WorldFile, worldOf } from '../../scenarios/harness/world.ts';
 import { scratchFolder } from '../../scratch.ts';
 import { password } from '../../secrets.ts';
+import { defineCommand } from '../../../lib/cli/command.ts';
+import { EXIT } from '../../../lib/util/errors.ts';
 
 export const ADDRESSES = { pve1: '10.0.0.11', pve2: '10.0.1.11' } as const;
 export const FINGERPRINT = Array<string>(32).fill('AB').join(':');
 export const PASSWORDS = { pve1: password('first'), pve2: password('second') } as const;
 type Node = keyof typeof ADDRESSES;
 
-/** `init` doesn't take these nodes for a lab, so as root it would install the service on the machine that runs the tests. */
-const WITHOUT_INSTALL: Commands = {
-  ...COMMANDS,
-  install: {
-    usage: 'install',
-    describe: '',
-    group: 'setup',
-    load: () => assert.fail('a test must decline the installation'),
-  },
-};
+/**
+ * `init` doesn't take these nodes for a lab, so as root it would install the service on the machine that runs the tests.
+ * It imports the table of commands itself, so the entry is replaced there. Returns the command lines.
+ */
+function replaceInstall(t: TestContext): string[] {
+  const lines: string[] = [];
+  const recorder = defineCommand({
+    flags: (yargs) => yargs.strict(false),
+    run(_args, { words = [] }) {
+      lines.push(words.join(' '));
+      return Promise.resolve(EXIT.ok);
+    },
+  });
+  t.mock.method(COMMANDS['install'] ?? assert.fail(), 'load', () => Promise.resolve(recorder));
+  return lines;
+}
 
 /** The first pattern that matches a question gives the reply; a function is called for it. */
 export type Replies = readonly (readonly [RegExp, string | (() => string)])[];
@@ -132,7 +140,7 @@ export function twoNodes(t: TestContext, worlds: Readonly<Record<Node, object>>,
     const words = [...line.split(' '), '--inventory', dir, '--state', join(folder, 'state')];
     const io = { out: print, err: print, tty: process.env['SHOW'] !== undefined, columns: 80 };
     const code = await clock.run(
-      main(words, WITHOUT_INSTALL, { runtime, io, signal, cwd: folder, asker: replies && (() => asker) }),
+      main(words, COMMANDS, { runtime, io, signal, cwd: folder, asker: replies && (() => asker) }),
     );
     if (process.env['SHOW'] !== undefined) console.log(`$ proxwarden ${line}\n${output}`);
     return { code, output, asked };
@@ -166,6 +174,7 @@ export function twoNodes(t: TestContext, worlds: Readonly<Record<Node, object>>,
   }
 
   return {
+    installs: replaceInstall(t),
     labs,
     clock,
     folder,

@@ -90,14 +90,17 @@ test('on a node, one run sets up a mutual pair, and prints the command for the o
 });
 
 test('in a clone, init offers sync, hides the secrets from git, and lets the other node clone', async (t) => {
-  const { run, folder, dir } = twoNodes(t, HOME, 'pve1');
+  const { run, folder, dir, installs } = twoNodes(t, HOME, 'pve1');
   write(folder, { README: '' });
   publish(folder, tempFolder(t), '');
-  // The stage has no `install`, so accepting the service installs nothing.
-  const replies = operator([/Fix this now/, 'no'], [/Install the service/, 'yes']);
+  await run('install --print');
+  assert.equal(installs.length, 1, 'the stage must have replaced `install`');
+  const replies = operator([/Fix this now/, 'no'], [/Install the service|Follow that/, 'yes']);
   const { output } = await run(`init --token-file ${folder}/pve1.token`, replies);
-  if (process.getuid?.() === 0)
+  if (process.getuid?.() === 0) {
     assert.match(output, /whoever can push to the branch main .*\nFollow that branch\? .*\[no?]/i);
+    assert.match(installs[1] ?? '', /^install --sync /);
+  }
   assert.equal(git(folder, 'status', '--short'), '?? inventory/');
 
   assert.equal((await inProcess(['sync', '--inventory', dir])).code, EXIT.ok);
