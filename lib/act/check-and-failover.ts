@@ -40,7 +40,8 @@ import { saveConfigs } from './run/save-configs.ts';
 import { checkPairs } from './fence/check-pairs.ts';
 import { releaseBackups } from './backup/release.ts';
 import { isLeftToPeer, whyNoInstance } from '../decide/instances.ts';
-import { renewInstanceNotes } from './run/instance-notes.ts';
+import { acknowledgeBoot, renewInstanceNotes } from './run/instance-notes.ts';
+import { returnOnboot } from './original/return-onboot.ts';
 
 /** The restrictions on the cleanup at the end of a run. */
 export interface CleanUpScope {
@@ -133,6 +134,7 @@ export async function runOnce(context: ActContext, options: RunOptions): Promise
     if (mayDelete && options.only === undefined) {
       const isBusyOrHeld = (name: string): boolean => later.busy.has(name) || isHeld(name);
       await removeRedundantCopies(context, observation, (name) => isBusyOrHeld(name) || ofPeer.has(name));
+      await returnOnboot(context, observation, later.busy);
       if (isQuietRun({ ...last, outcomes })) await releaseBackups(context, isBusyOrHeld);
     }
     await options.cleanUp(context, { observation, isHeld, mayDelete });
@@ -222,6 +224,7 @@ async function pollAndAct(
   await reportDecisions(context, decisions, options);
   if (!options.dryRun) {
     await latchFlapping(context, decisions);
+    await acknowledgeBoot(context, observation, decisions);
     await executeDecisions(context, decisions, execute);
   }
   return { observation, decisions, findings: left };

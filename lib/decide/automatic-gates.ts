@@ -19,6 +19,7 @@ import { clusterVisibilityGate } from './proof/unreachable-clusters.ts';
 import { knownOffline } from './health/verdict.ts';
 import { silentPeerGate } from './nodes/silent-peer.ts';
 import type { GuestCase } from './decision-input.ts';
+import { mayRestartAlone } from './proof/lone-restart.ts';
 
 /** The gates for a pause, a maintenance and an invalid inventory. */
 export function suspensionGates(guestCase: GuestCase): {
@@ -124,6 +125,16 @@ export function hiddenClusterGates(guestCase: GuestCase): Gate[] {
     cached: guestCase.record,
     current: guestCase.copies.current,
   });
+  const { current } = guestCase.copies;
+  if (
+    gate?.ok === false &&
+    guestCase.request === undefined &&
+    current !== null &&
+    mayRestartAlone(guestCase, current)
+  )
+    return [
+      pass('clusters', `the guest has run since ${current.node} booted, so the other node has no newer copy`),
+    ];
   return gate === null ? [] : [(gate.ok ? null : silentPeerGate(guestCase)) ?? gate];
 }
 

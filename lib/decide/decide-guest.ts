@@ -1,6 +1,6 @@
 /** Decides what to do for one guest: nothing, wait, start, restart or fail over, or which gate prevents that. Pure. */
 import { failureCount } from '../util/text.ts';
-import { startAfterBootReason, startAfterLostConfigReason } from './health/after-boot.ts';
+import { startAfterLostConfigReason } from './health/after-boot.ts';
 import { fenceMaintenanceGate } from './suspensions.ts';
 import { safetyGates } from './gates.ts';
 import { blockingGate, fail, stopAt } from './gate.ts';
@@ -29,11 +29,17 @@ import { ruleOf } from '../model/gate-rules.ts';
 import { storageInCluster } from '../model/inventory/backup-storages.ts';
 import { plannedSource } from '../model/copies/copy-source.ts';
 import { instanceGate, overdueGate } from './instances.ts';
+import { decideAutostart, missedAutostartGate } from './autostart.ts';
 
 export function decideGuest(guestCase: GuestCase): Decision {
   const busy = guestCase.busy.get(guestCase.guest.name);
   if (busy !== undefined) return noActionDecision(guestCase, 'none', `operation ${busy} is in progress`);
-  return leaveToPeer(guestCase) ?? decideOutdated(guestCase) ?? decideCurrent(guestCase);
+  return (
+    leaveToPeer(guestCase) ??
+    decideOutdated(guestCase) ??
+    decideAutostart(guestCase) ??
+    decideCurrent(guestCase)
+  );
 }
 
 /** Null: no other instance of a mutual pair is responsible for the guest. */
@@ -41,7 +47,9 @@ function leaveToPeer(guestCase: GuestCase): Decision | null {
   const gate = instanceGate(guestCase);
   if (gate === null) return null;
   if (guestCase.request !== undefined) return blocked(guestCase, [gate], gate);
-  const overdue = guestCase.verdict.kind === 'unhealthy' ? overdueGate(guestCase) : null;
+  const overdue =
+    missedAutostartGate(guestCase) ??
+    (guestCase.verdict.kind === 'unhealthy' ? overdueGate(guestCase) : null);
   return overdue === null
     ? { ...noActionDecision(guestCase, 'none', gate.evidence), gates: [gate] }
     : blocked(guestCase, [overdue], overdue);
@@ -89,7 +97,7 @@ function decideCurrent(guestCase: GuestCase): Decision {
     case 'healthy':
       // If the current copy is stopped, the checks have reached an older one, which this run stops.
       return (
-        (record.configLostAt === undefined ? null : startAtOnce(guestCase)) ??
+        startAtOnce(guestCase) ??
         moveAfterOutages(guestCase) ??
         noActionDecision(guestCase, 'none', verdict.reason)
       );
@@ -180,21 +188,14 @@ function laterObstacles(guestCase: GuestCase): Gate[] {
   return gates.filter(({ ok }) => !ok);
 }
 
-/**
- * Starts a guest that nothing else will start: after a boot, if the inventory leaves that to ProxWarden, and once its
- * lost config is back. Nothing is moved, so neither the failure threshold nor a grace period applies.
- */
+/** Starts a guest whose lost config is back. Nothing is moved, so no failure threshold or grace period applies. */
 function startAtOnce(guestCase: GuestCase): Decision | null {
-  const facts = [guestCase.guest, guestCase.copies.current, guestCase.record, guestCase.observation] as const;
-  const why = startAfterBootReason(...facts) ?? startAfterLostConfigReason(...facts);
+  const { guest, copies, record, observation } = guestCase;
+  const why = startAfterLostConfigReason(guest, copies.current, record, observation);
   if (why === null) return null;
-  const gates = allAutomaticGates(guestCase).filter((gate) => ruleOf(gate).allowsStartAfterBoot !== true);
-  const [failed, another] = gates.filter(({ ok }) => !ok);
-  if (failed === undefined) return { ...noActionDecision(guestCase, 'start', why), gates };
-  // Any other failed gate is reported later, when the failure threshold is reached.
-  if (another !== undefined || failed.gate !== 'clusters' || guestCase.inventory.mutual === undefined)
-    return null;
-  return (failed.waits === true ? waiting : blocked)(guestCase, gates, failed);
+  const gates = allAutomaticGates(guestCase).filter((gate) => ruleOf(gate).allowsStartAtOnce !== true);
+  // A failed gate is reported later, when the failure threshold is reached.
+  return gates.every(({ ok }) => ok) ? { ...noActionDecision(guestCase, 'start', why), gates } : null;
 }
 
 /**

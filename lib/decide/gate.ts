@@ -37,7 +37,14 @@ export function stopAt(
   gates: readonly Gate[] = [...decision.gates, gate],
 ): Decision {
   const why = `${gate.gate}: ${gate.evidence}`;
-  return { ...decision, kind, why, gates: [...gates], action: null, [INTERNAL]: { stoppedBy: gate } };
+  return {
+    ...decision,
+    kind,
+    why,
+    gates: [...gates],
+    action: null,
+    [INTERNAL]: { ...decision[INTERNAL], stoppedBy: gate },
+  };
 }
 
 /** The failed gate that is the decision's reason; undefined: the reason is not one of its gates. */

@@ -1,6 +1,6 @@
 /** The gates that every automatic action must pass before the detailed checks. Pure. */
 import { problemAdvice } from './copies/problem-advice.ts';
-import { awaitingConfirmation } from './nodes/failover-advice.ts';
+import { awaitingConfirmation, failoverNodeCommand } from './nodes/failover-advice.ts';
 import { guestLabel, isHaSidOf } from '../model/cluster/guest-kind.ts';
 import { apiResponds } from '../model/cluster/node-online.ts';
 import { bootGate } from './nodes/booting.ts';
@@ -38,7 +38,7 @@ export function automaticGates(input: GuestCase): Gate[] {
   const cluster = Object.keys(input.inventory.clusters).length > 1 ? `${input.copies.current?.cluster}/` : '';
   const gates = [
     guest.failover.auto
-      ? pass('auto', 'automatic failover is on')
+      ? (declinedGate(input) ?? pass('auto', 'automatic failover is on'))
       : fail(
           'auto',
           'automatic failover is off',
@@ -78,6 +78,18 @@ export function automaticGates(input: GuestCase): Gate[] {
     limitGate(input, nodeNeedingFence(input)),
     nodesGate(input),
   ];
+}
+
+/** The proof that a node is off was given only to start the guests of the other one. */
+function declinedGate({ inventory, state, copies: { current } }: GuestCase): Gate | null {
+  const place = `${current?.cluster}/${current?.node}`;
+  if (current === null || (state.failoverDeclinedAt?.[place] ?? 0) <= (state.lastSeenOnline[place] ?? 0))
+    return null;
+  return fail(
+    'auto',
+    `an operator has declined the failover from ${current.node}`,
+    `power on ${current.node}, or run \`${failoverNodeCommand(inventory, current)}\``,
+  );
 }
 
 /** Without mains power, nodes go down one after another, and the target node may be next. */

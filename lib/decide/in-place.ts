@@ -7,10 +7,10 @@ import { fullStorageText } from './health/stalled-vm.ts';
 import { unexpectedResponse } from './health/responses.ts';
 import type { Copy } from '../model/decision.ts';
 import { knownOffline } from './health/verdict.ts';
-import { asIfStopped, startObjections } from './proof/start.ts';
+import { asIfStopped, startObjections, type Objection } from './proof/start.ts';
 import type { GuestCase } from './decision-input.ts';
 
-const MIN_RESTART_PAUSE_MS = 300_000;
+export const MIN_RESTART_PAUSE_MS = 300_000;
 /** A start reads more detail than a poll, and may keep finding an obstacle that the poll does not see. */
 const MAX_CANCELLATIONS = 3;
 
@@ -70,9 +70,19 @@ function wasCancelled({ calledOff }: GuestState): boolean {
   return calledOff !== undefined && calledOff <= MAX_CANCELLATIONS;
 }
 
-function couldStart({ guest, inventory, state, observation, now }: GuestCase, copy: Copy): boolean {
+export function couldStart(guestCase: GuestCase, copy: Copy): boolean {
+  return startObstacle(guestCase, copy) === undefined;
+}
+
+/** The first objection to a start in place that the operation could not remove. */
+export function startObstacle(
+  { guest, inventory, state, observation, now }: GuestCase,
+  copy: Copy,
+): Objection | undefined {
   const isRunning = detailOf(observation.clusters[copy.cluster], copy)?.status === 'running';
   const seen = isRunning ? asIfStopped(observation, guest, copy) : observation;
   const start = { guest, copy, from: null, inventory, state, observation: seen, now };
-  return startObjections(start).every(({ blockable }) => blockable === true);
+  return startObjections({ ...start, inPlace: isRunning ? 'restart' : 'start' }).find(
+    ({ blockable }) => blockable !== true,
+  );
 }

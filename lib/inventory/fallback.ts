@@ -63,7 +63,9 @@ export function buildFallbackInventory({ folder, before, env, placesOf }: Fallba
   const whySuspended = (guest: ProtectedGuest): string | null => {
     const { name, cluster, nodes } = guest;
     if (!currentIndex.hasEntry(name))
-      return `its entry may be in ${unread.join(' or ')}, which cannot be read`;
+      return unread.length === 0
+        ? 'its entry is missing'
+        : `its entry may be in ${unread.join(' or ')}, which cannot be read`;
     if (currentIndex.entry(name) === null || currentIndex.entry(name) !== previousIndex.entry(name))
       return 'its entry, or a default that it uses, has changed since the inventory was last valid';
     // A newer version may reject an entry that used to be valid, and would have dropped it.
@@ -95,8 +97,9 @@ export function buildFallbackInventory({ folder, before, env, placesOf }: Fallba
   };
   for (const last of Object.values(old.inventory.guests)) {
     const { name } = last;
-    // All files are readable, so the entry was removed deliberately.
-    if (!currentIndex.hasEntry(name) && unread.length === 0) continue;
+    // All files are readable, so the entry was removed deliberately, or a typo hides it. That must not prevent its autostart.
+    if (!currentIndex.hasEntry(name) && unread.length === 0 && last.failover.autostart !== 'proxwarden')
+      continue;
     const why = whySuspended(last);
     const fresh = hasNoProblems(name) ? getOwn(now.inventory.guests, name) : undefined;
     const effective = why === null || fresh === undefined ? last : { ...last, ...checkSettingsOf(fresh) };

@@ -49,6 +49,10 @@ export type Verdict = z.infer<typeof Verdict> & {
   };
 };
 
+/** Marks a start that replaces `onboot=1`. */
+export const Autostart = z.object({ bootedAt: z.number(), startup: Startup.optional() });
+export type Autostart = z.infer<typeof Autostart>;
+
 export type ProofLevel = 0 | 1 | 2 | 3;
 
 /** How messages and the manual name the proof levels. */
@@ -217,7 +221,7 @@ export interface Decision extends StoredDecision {
   verdict: Verdict;
   gates: Gate[];
   /** `stoppedBy`: the failed gate that `why` quotes. */
-  readonly [INTERNAL]?: { readonly stoppedBy: Gate };
+  readonly [INTERNAL]?: { readonly stoppedBy?: Gate; readonly autostart?: Autostart };
 }
 
 /**

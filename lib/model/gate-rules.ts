@@ -7,8 +7,8 @@ export interface GateRule {
   readonly expires?: true;
   /** It only limits moves: a stopped guest is still started on its own node. */
   readonly allowsStartInPlace?: true;
-  /** It is not checked for the start after a node's boot. */
-  readonly allowsStartAfterBoot?: true;
+  /** It is not checked for the start of a guest whose lost config is back. */
+  readonly allowsStartAtOnce?: true;
   /** An operator has set it, so `doctor` also predicts the outcome without it. */
   readonly isBrake?: true;
   /** The guest is in the error state until `proxwarden ack`. */
@@ -22,7 +22,7 @@ export interface GateRule {
 const RATE_LIMIT = {
   allowsManualFailover: true,
   allowsStartInPlace: true,
-  allowsStartAfterBoot: true,
+  allowsStartAtOnce: true,
   skipsDailyWarning: true,
 } as const;
 
@@ -34,19 +34,19 @@ const RULES = {
   inventory: { hasOwnAlert: true },
 
   // Automatic actions only.
-  auto: { allowsManualFailover: true, allowsStartAfterBoot: true },
+  auto: { allowsManualFailover: true, allowsStartAtOnce: true },
   error: { allowsManualFailover: true, isErrorState: true, hasOwnAlert: true, skipsDailyWarning: true },
   cooldown: { ...RATE_LIMIT, expires: true },
   flapping: { ...RATE_LIMIT, isErrorState: true },
   retry: RATE_LIMIT,
   limits: { ...RATE_LIMIT, expires: true },
-  battery: { allowsManualFailover: true, allowsStartAfterBoot: true },
-  boot: { allowsManualFailover: true, allowsStartAfterBoot: true },
-  nodes: { allowsManualFailover: true, allowsStartAfterBoot: true },
+  battery: { allowsManualFailover: true, allowsStartAtOnce: true },
+  boot: { allowsManualFailover: true, allowsStartAtOnce: true },
+  nodes: { allowsManualFailover: true, allowsStartAtOnce: true },
 
   // A move is not due yet, or would not help.
   grace: {},
-  needs: { allowsStartAfterBoot: true },
+  needs: { allowsStartAtOnce: true },
   answers: {},
   order: {},
   turn: { skipsDailyWarning: true },

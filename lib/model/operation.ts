@@ -1,6 +1,6 @@
 /** An operation as it is journaled and reported. */
 import * as z from 'zod';
-import { FailoverAction, Copy } from './decision.ts';
+import { Autostart, FailoverAction, Copy } from './decision.ts';
 import { guestLabel, GuestKind } from './cluster/guest-kind.ts';
 import { DrillResult } from './copies/drill.ts';
 import { Rehearsal } from './rehearsal.ts';
@@ -192,6 +192,7 @@ export const Operation = z.object({
     back: Copy.nullable().default(null),
     /** The copy that is started or restarted in place. */
     inPlace: Copy.nullable(),
+    autostart: Autostart.optional(),
     /** Why the operation is being rolled back; null: it is not. */
     undoing: RollbackCause.nullable(),
     /** Why the current attempt has failed, while its copy is being cleaned up; null: it hasn't failed. */

@@ -64,7 +64,9 @@ export async function beginOperation(
   const { action } = decision;
   const estimate =
     action === null ? null : estimatorFromJournals(context).wayBack(action, null, hasOnlyStatusCheck(guest));
+  const autostart = decision[INTERNAL]?.autostart;
   const data = {
+    ...(autostart === undefined ? {} : { autostart }),
     detectedAt: record.firstFailureAt,
     ...(record.downSince === null ? {} : { downSince: record.downSince }),
     inPlace: kind === 'failover' ? null : decision.current,
@@ -199,6 +201,8 @@ async function run(context: OperationContext): Promise<OperationOutcome> {
   // guest.
   const succeeded = op.kind === 'failover' && phaseOf(op) === 'verified';
   if (operationAgeMs(op, runtime.clock.now()) > RESUME_LIMIT_MS && !succeeded) {
+    if (op.data.autostart !== undefined)
+      return { status: 'cancelled', text: 'the start is too old to resume, and is decided again' };
     await abandonCopy(context);
     return {
       status: 'error',

@@ -19,6 +19,7 @@ import { runTask } from '../operation/task.ts';
 import { blockOlderCopies } from '../original/unreachable-copies.ts';
 import { stopSource } from '../original/source.ts';
 import { gatedStart, stopGate, type StartGateInput } from '../copy/start/start-gate.ts';
+import { startupDelaySteps, waitForBootOrder } from '../copy/start/boot-order.ts';
 
 /** How long a resumed guest needs to repeat its failed writes. */
 const WRITE_RETRY_MS = 3_000;
@@ -41,16 +42,18 @@ export async function runInPlace(
   const steps: Step[] = [
     ...(kind === 'restart' ? [{ name: 'stop', run: (c, r) => stopToRestart(c, r, at) } satisfies Step] : []),
     { name: 'start', run: (c, r) => startAgain(c, r, at, kind === 'restart' ? putBack : undefined) },
+    ...startupDelaySteps(op),
     { name: 'verify', run: (c, r) => verifyCopy(c, r, at) },
   ];
   if (kind === 'start' && phaseOf(op) === 'preparing') {
     await waitForHigherPriority(context);
+    await waitForBootOrder(context);
     await waitForDependencies(context);
   }
   // A pause or maintenance cancels the operation only until its first step is journaled. After that, a guest that was
   // stopped must be started again first.
   const suspension =
-    phaseOf(op) !== 'preparing'
+    phaseOf(op) !== 'preparing' || op.data.autostart !== undefined
       ? null
       : suspensionGate(context.state.read(), op, context.runtime.clock.now());
   if (suspension !== null)
@@ -95,7 +98,7 @@ async function wasNeverAttempted(context: OperationContext, at: Copy, error: unk
 async function stopToRestart(context: OperationContext, record: StepRecord, at: Copy): Promise<string> {
   if (record.task === null) {
     await blockOlderCopies(context, at);
-    await stopGate(context, context.guest, at);
+    await stopGate(context, context.guest, at, 'restart');
   }
   if (await isStalled(context, record, at)) return resumeVm(context, record, at);
   return stopSource(context, record, { from: at, hangs: true });
@@ -149,7 +152,13 @@ async function startAgain(
       vmid,
       type: at.type,
       verb: 'start',
-      ...gatedStart(context, { guest, copy: at, from: null, putBack }),
+      ...gatedStart(context, {
+        guest,
+        copy: at,
+        from: null,
+        putBack,
+        inPlace: putBack === undefined ? 'start' : 'restart',
+      }),
     }),
   );
   const after = await api.guestDetail(node, vmid, { signal });

@@ -48,9 +48,17 @@ export async function writeOwnNote(
       statusMs: 0,
     });
     const claim = claimOf(parseInstanceNote(description, copy.cluster)?.operation);
+    const note = ownNote(context, copy.cluster, claim);
+    const hadOnboot = Object.values(context.state.read().containers).some(
+      ({ current, onbootBefore }) =>
+        onbootBefore === 'on' && current !== null && isSameLocation(current, copy),
+    );
     try {
       return await setConfig(context, api, copy, {
-        description: withInstanceNote(description, ownNote(context, copy.cluster, claim)),
+        description: withInstanceNote(
+          description,
+          note !== null && hadOnboot ? { ...note, onboot: '1' } : note,
+        ),
         ...(digest === undefined ? {} : { digest }),
       });
     } catch (error) {

@@ -10,7 +10,7 @@ import type { ActContext } from '../operation/context.ts';
 import { beginOperation } from '../failover/execute.ts';
 import { QueuedError, waitForSlotChange, whyQueued } from '../operation/restore-slot.ts';
 import { INTERNAL } from '../../model/internal.ts';
-import { byRecoveryOrder } from '../../decide/target/boot-order.ts';
+import { byRecoveryOrder, type Ordered } from '../../decide/target/boot-order.ts';
 
 interface DueAction {
   readonly guest: ProtectedGuest;
@@ -43,9 +43,7 @@ export async function executeDecisions(
   };
   let waiting = decisions
     .flatMap((decision) => dueActions(context, decision))
-    .toSorted((a, b) =>
-      byRecoveryOrder({ ...a.guest, ...a.decision.action }, { ...b.guest, ...b.decision.action }),
-    );
+    .toSorted((a, b) => byRecoveryOrder(orderOf(a), orderOf(b)));
   try {
     for (;;) {
       waiting = await beginAll(context, waiting, begun);
@@ -73,6 +71,10 @@ export async function executeDecisions(
 export function reportOtherOutcomes({ reporter }: ActContext, errors: readonly unknown[]): void {
   for (const error of errors.slice(1))
     reporter.report({ kind: 'note', level: 'warn', container: null, text: messageOf(error) });
+}
+
+function orderOf({ guest, decision }: DueAction): Ordered {
+  return { priority: guest.priority, startup: (decision.action ?? decision[INTERNAL]?.autostart)?.startup };
 }
 
 function dueActions({ inventory }: ActContext, decision: Decision): DueAction[] {

@@ -13,6 +13,7 @@ import { missedFailoversIn, outdatedAt, outdatedCopy } from '../../model/cluster
 import { savedConfig } from '../../state/saved-configs.ts';
 import type { StateStore } from '../../state/store.ts';
 import { dropDeletedAttempts, cacheStoppedCopies, cacheRunningCopy } from '../original/read-cache.ts';
+import { instanceNoteOf } from '../../decide/instances.ts';
 
 /** Returns a guest's record with what the observation shows of its copies. An outdated view erases nothing. */
 export function cacheCopyFacts(
@@ -58,9 +59,11 @@ function onbootBeforeOf(
   observation: Observation,
 ): GuestState['onbootBefore'] {
   const onboot = current === null ? undefined : detailOfCopy(observation, current)?.onboot;
-  if (onboot === undefined) return onbootBefore;
+  if (current === null || onboot === undefined) return onbootBefore;
   if (guest.mode === 'protect' && guest.failover.autostart === 'proxwarden')
-    return onboot ? 'on' : (onbootBefore ?? 'unknown');
+    return onboot || instanceNoteOf(observation, current)?.onboot === '1'
+      ? 'on'
+      : (onbootBefore ?? 'unknown');
   return onboot ? undefined : onbootBefore;
 }
 

@@ -1,4 +1,4 @@
-/** Keeps the lines of a mutual pair's instance up to date (model/copies/instance-note.ts), at the end of each run. */
+/** Keeps the lines of a mutual pair's instance up to date (model/copies/instance-note.ts). */
 import { allCopies } from '../../decide/copies/find-copies.ts';
 import { assess } from '../../decide/decide.ts';
 import { instanceNoteOf, RENEW_IDLE_MS, RENEW_MS } from '../../decide/instances.ts';
@@ -11,10 +11,12 @@ import { writeOwnNote } from '../operation/claim.ts';
 import type { ActContext } from '../operation/context.ts';
 import { busyGuests } from '../operation/running.ts';
 import { sharedDigest } from '../../inventory/digest.ts';
+import type { Copy, Decision } from '../../model/decision.ts';
+import { INTERNAL } from '../../model/internal.ts';
 
 /** This also releases the claims of operations that were killed at their end, or whose journals are lost. */
 export async function renewInstanceNotes(context: ActContext, observation: Observation): Promise<void> {
-  const { inventory, runtime, state, reporter } = context;
+  const { inventory, runtime, state } = context;
   const own = ownNode(inventory);
   if (own === null) return;
   for (const { guest, copies, verdict } of assess(inventory, observation, state.read())) {
@@ -30,13 +32,38 @@ export async function renewInstanceNotes(context: ActContext, observation: Obser
       const intervalMs = claim !== undefined || verdict.kind === 'unhealthy' ? RENEW_MS : RENEW_IDLE_MS;
       const isCurrent =
         note?.inventory === sharedDigest(inventory) && Math.abs(runtime.clock.now() - note.at) < intervalMs;
-      try {
-        if (!isCurrent || unlessEnded(claim) !== claim) await writeOwnNote(context, copy, unlessEnded);
-      } catch (error) {
-        rethrowUnlessStepFailed(error, context.signal);
-        const text = `cannot update the notes of ${guestLabel(copy)} (${messageOf(error)}); the next run retries`;
-        reporter.report({ kind: 'note', level: 'info', container: guest.name, text });
-      }
+      if (!isCurrent || unlessEnded(claim) !== claim) await renew(context, guest.name, copy, unlessEnded);
     }
+  }
+}
+
+/** Shows the other instance that this one has run since the boot, however long its guests wait for their start. */
+export async function acknowledgeBoot(
+  context: ActContext,
+  observation: Observation,
+  decisions: readonly Decision[],
+): Promise<void> {
+  for (const { container, current, [INTERNAL]: internal } of decisions) {
+    if (internal?.autostart === undefined || current === null) continue;
+    const isWritable =
+      current.cluster === ownNode(context.inventory)?.cluster &&
+      detailOfCopy(observation, current)?.lock === null;
+    if (isWritable && (instanceNoteOf(observation, current)?.at ?? 0) < internal.autostart.bootedAt)
+      await renew(context, container, current, (claim) => claim);
+  }
+}
+
+async function renew(
+  context: ActContext,
+  container: string,
+  copy: Copy,
+  claimOf: (before: string | undefined) => string | undefined,
+): Promise<void> {
+  try {
+    await writeOwnNote(context, copy, claimOf);
+  } catch (error) {
+    rethrowUnlessStepFailed(error, context.signal);
+    const text = `cannot update the notes of ${guestLabel(copy)} (${messageOf(error)}); the next run retries`;
+    context.reporter.report({ kind: 'note', level: 'info', container, text });
   }
 }

@@ -1,38 +1,41 @@
 /** Recognises stopped guests that only ProxWarden will start, so that waiting for them is pointless. Pure. */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import { detailOf, detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
+import { bootTimeOf } from '../nodes/booting.ts';
 
-/**
- * Why the current copy should be started now, as a sentence: its node has booted and responds, the copy is stopped, and
- * it has not been started or stopped since the boot. Null: it should not. (An earlier manual stop is detected by the
- * health verdict.)
- */
-export function startAfterBootReason(
-  { mode, failover }: ProtectedGuest,
-  current: Copy | null,
-  record: Pick<GuestState, 'lastHealthyAt'>,
+/** A guest that has stayed stopped for this long after a boot is not expected to start anymore. */
+const RECENT_BOOT_MS = 86_400_000;
+
+/** The time of the boot, if the copy is stopped and has not been created, started or stopped since; otherwise null. */
+export function unusedSinceBoot(
+  current: Copy,
+  { lastHealthyAt }: Pick<GuestState, 'lastHealthyAt'>,
   observation: Observation,
-): string | null {
-  if (mode !== 'protect' || failover.autostart !== 'proxwarden' || current === null) return null;
-  const view = observation.clusters[current.cluster];
-  const node = view?.nodes.find((n) => n.name === current.node);
-  const detail = detailOf(view, current);
-  if (view?.via == null || node?.apiAnswers !== true || detail?.status !== 'stopped') return null;
-  // Until the node has reported, lists show its old state.
-  if (node.uptimeSeconds === null) return null;
-  const bootedAt = view.at - node.uptimeSeconds * 1000;
+): number | null {
+  const [bootedAt, detail] = [bootTimeOf(observation, current), detailOfCopy(observation, current)];
+  if (bootedAt === null || detail?.status !== 'stopped' || detail.starting !== undefined) return null;
   // The task log is the better evidence, since an older copy may have passed the checks.
-  const used = detail.lastTask?.endedAt ?? record.lastHealthyAt ?? 0;
-  return used < bootedAt && detail.starting === undefined
-    ? `start ${guestLabel(current)} on ${current.node} because the node has booted (autostart: proxwarden)`
-    : null;
+  const usedAt = detail.lastTask?.endedAt ?? Math.max(lastHealthyAt ?? 0, current.since);
+  return usedAt < bootedAt ? bootedAt : null;
 }
 
-/** The same for a current copy whose lost config has been put back, with onboot=0. That is tried once. */
+/** Whether a boot has ended a manual stop, as it would have with the onboot=1 that ProxWarden has turned off. */
+export function hasBootEndedStop(
+  current: Copy,
+  record: GuestState | undefined,
+  observation: Observation,
+): boolean {
+  // Without a task on this node, the guest may have been migrated here after the boot.
+  if (record?.onbootBefore !== 'on' || detailOfCopy(observation, current)?.lastTask == null) return false;
+  const bootedAt = unusedSinceBoot(current, record, observation);
+  return bootedAt !== null && observation.at - bootedAt < RECENT_BOOT_MS;
+}
+
+/** Why a current copy is started whose lost config has been put back, with onboot=0. That is tried once. */
 export function startAfterLostConfigReason(
   { mode }: ProtectedGuest,
   current: Copy | null,

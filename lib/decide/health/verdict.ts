@@ -27,6 +27,7 @@ import { copyName } from '../copies/names.ts';
 import { latencySuffix } from '../../model/fragments.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import { ownNode } from '../../model/inventory/mutual.ts';
+import { hasBootEndedStop } from './after-boot.ts';
 
 /** The state of the ProxWarden host's network in this run, as far as it concerns one cluster. */
 export interface HostNetworkHealth {
@@ -189,7 +190,7 @@ export interface VerdictState {
 }
 
 /** The verdict for a guest that is down on purpose, because it or its node was stopped manually. Null: it was not. */
-function intentionalStopVerdict(
+export function intentionalStopVerdict(
   guest: ProtectedGuest,
   observation: Observation,
   current: Copy,
@@ -200,7 +201,9 @@ function intentionalStopVerdict(
   if (view === undefined) return null;
   const recordedStop = recordedManualStop(record, current);
   const lastHealthyAt = record?.lastHealthyAt ?? null;
-  const stopped = manualStopReason(observation, current, recordedStop, { kept, lastHealthyAt });
+  const stopped = hasBootEndedStop(current, record, observation)
+    ? null
+    : manualStopReason(observation, current, recordedStop, { kept, lastHealthyAt });
   const until = rebootGraceUntil({
     guest,
     kept,

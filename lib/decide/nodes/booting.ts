@@ -6,7 +6,7 @@
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
-import type { ClusterView, NodeView } from '../../model/cluster/observation.ts';
+import type { ClusterView, NodeView, Observation } from '../../model/cluster/observation.ts';
 import type { Gate, Copy } from '../../model/decision.ts';
 import { findOffReading } from '../../model/inventory/fence.ts';
 import { formatAgo, formatDuration } from '../../util/units.ts';
@@ -114,4 +114,12 @@ function bootingService({ record, now }: BootInput, view: ClusterView, current: 
 /** When the node booted, in epoch ms by this host's clock; -Infinity if the node reports no uptime. */
 function bootedAt({ at }: ClusterView, { uptimeSeconds }: NodeView): number {
   return uptimeSeconds === null ? -Infinity : at - uptimeSeconds * 1000;
+}
+
+/** When the copy's node booted, epoch ms; null: it has not reported, so the lists show its old state. */
+export function bootTimeOf({ clusters }: Observation, at: Pick<Copy, 'cluster' | 'node'>): number | null {
+  const view = clusters[at.cluster];
+  const node = view?.nodes.find(({ name }) => name === at.node);
+  if (view?.via == null || node?.apiAnswers !== true || node.uptimeSeconds === null) return null;
+  return bootedAt(view, node);
 }

@@ -24,6 +24,7 @@ import { decideRetirement } from './autostart-block.ts';
 import { allCopies } from '../copies/find-copies.ts';
 import { outdatedAt } from '../../model/cluster/outdated-view.ts';
 import { claimText, peerClaim } from '../instances.ts';
+import { mayRestartAlone } from './lone-restart.ts';
 
 export interface PlannedStart {
   readonly guest: ProtectedGuest;
@@ -31,6 +32,8 @@ export interface PlannedStart {
   readonly copy: Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type' | 'epoch'>;
   /** The copy being replaced, according to the journal; null for a start in place. */
   readonly from: Copy | null;
+  /** The kind of an operation that moves nothing. */
+  readonly inPlace?: 'start' | 'restart' | undefined;
   /** The old copy's node was unreachable at decision time. If it has recovered, the old copy may take precedence. */
   readonly fromSilent?: boolean;
   /**
@@ -155,8 +158,14 @@ function rivalsOf({ guest, copy, from, takenAt, observation, state }: StartInput
   );
 }
 
+function isLoneRestart(input: StartInput): boolean {
+  return input.inPlace !== undefined && mayRestartAlone(input, input.copy, input.inPlace === 'restart');
+}
+
 /** Describes unreachable clusters that may contain a newer copy. */
-export function hiddenClusterProblems({ guest, from, observation, state, now }: StartInput): string[] {
+export function hiddenClusterProblems(input: StartInput): string[] {
+  if (isLoneRestart(input)) return [];
+  const { guest, from, observation, state, now } = input;
   const cached = state.containers[guest.name];
   return unreachableClusterProblems({ guest, observation, cached, current: from, now });
 }
@@ -190,13 +199,14 @@ export function copyObjections({
   const device = detail.config.devices.find((found) => isDeletedFromCopy(found, guest.failover.acceptLoss));
   if (isNew && device !== undefined)
     return [definiteObjection(`${guestLabel(copy)} still has ${device.key}`)];
-  return detail.lock === null ? [] : [definiteObjection(`${guestLabel(copy)} is locked (${detail.lock})`)];
+  // A start resumes a hibernated VM.
+  return detail.lock === null || detail.lock === 'suspended'
+    ? []
+    : [definiteObjection(`${guestLabel(copy)} is locked (${detail.lock})`)];
 }
 
-function otherCopyObjections(
-  { guest, inventory, observation, state, now }: StartInput,
-  other: Copy,
-): Objection[] {
+function otherCopyObjections(input: StartInput, other: Copy): Objection[] {
+  const { guest, copy, inventory, observation, state, now } = input;
   const key = copyName(other, guest.cluster);
   const view = observation.clusters[other.cluster];
   if (view === undefined)
@@ -205,7 +215,13 @@ function otherCopyObjections(
   const proofInput = { copy: other, observation, probes, inventory, state, now };
   const proof = proofOf(proofInput);
   const found: Objection[] = [];
-  if (!isProofSufficient(proof, guest.failover))
+  // The other instance starts its older copy only after it has seen this node, or has proof that it is off.
+  const staysStopped =
+    other.cluster !== copy.cluster &&
+    other.epoch < copy.epoch &&
+    isLoneRestart(input) &&
+    !isContradicted(proofInput);
+  if (!staysStopped && !isProofSufficient(proof, guest.failover))
     found.push({
       text: insufficientProofText(proof, other, guest),
       lacksEvidence: !isContradicted(proofInput),

@@ -4,7 +4,7 @@ import type { Startup } from '../../model/cluster/guest-config.ts';
 /** After this time a copy starts although an earlier guest has not: a late start is better than none. */
 export const BOOT_ORDER_WAIT_MAX_MS = 600_000;
 
-interface Ordered {
+export interface Ordered {
   readonly priority: number;
   readonly startup?: Startup | undefined;
 }

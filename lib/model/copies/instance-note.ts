@@ -13,6 +13,8 @@ const InstanceNote = z.object({
   inventory: z.string(),
   /** When the instance last wrote the line, epoch ms. */
   at: z.coerce.number().int(),
+  /** The guest had onboot=1 before ProxWarden turned it off. */
+  onboot: z.literal('1').optional(),
   /** The claim: this operation of the instance is moving the guest. */
   operation: z.string().optional(),
 });

@@ -238,6 +238,8 @@ export const State = z.object({
     .default({}),
   /** By `cluster/node`: an operator's confirmation that the node is off. */
   fenceConfirmed: z.record(z.string(), z.object({ at: z.number(), by: z.string() })),
+  /** By `cluster/node`: when an operator declined the failover of its guests. That applies until it responds. */
+  failoverDeclinedAt: z.record(z.string(), z.number()).optional(),
   /** By `cluster/node`: when ProxWarden last powered the node on. That voids earlier requests for a failover. */
   poweredOnAt: z.record(z.string(), z.number()).optional(),
   /** By `cluster/node`: its last power cycle. Until that is done, its "off" is no proof. */

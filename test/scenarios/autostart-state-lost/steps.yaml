@@ -6,8 +6,7 @@
 - revive pve1
 - wait 40s
 - cron 2
-- expect nothing runs of web
-- start 101 by hand
+- expect running web on pve1
 - cron 3
 - kill pve1
 - cron

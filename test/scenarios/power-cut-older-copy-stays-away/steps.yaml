@@ -12,3 +12,8 @@
 - expect running db on pve2
 - expect running mail on pve2
 - expect said /web could not be started first/
+- cron
+- expect decision of web is blocked proof
+- plug pve1 off
+- cron
+- expect running web on pve2

@@ -1,4 +1,4 @@
-/** Starts the copies of a failed node's guests in the order in which that node would have started them (`startup`). */
+/** Starts guests, after a boot or a failover, in the order in which their node would have started them (`startup`). */
 import { BOOT_ORDER_WAIT_MAX_MS, startsBefore } from '../../../decide/target/boot-order.ts';
 import { isTask } from '../../../model/cluster/guest-kind.ts';
 import type { FailoverAction } from '../../../model/decision.ts';
@@ -8,7 +8,7 @@ import { listed } from '../../../util/text.ts';
 import { formatDuration } from '../../../util/units.ts';
 import { waitingFor } from '../../../util/waits.ts';
 import { priorityOf } from '../../operation/restore-slot.ts';
-import { runStep, type OperationContext } from '../../operation/steps.ts';
+import { runStep, type OperationContext, type Step } from '../../operation/steps.ts';
 import { mayWaitFor } from './dependencies.ts';
 import { plannedSource } from '../../../model/copies/copy-source.ts';
 
@@ -16,17 +16,18 @@ const STEP = 'wait for boot order';
 const POLL_INTERVAL_MS = 1_000;
 
 /** Returns when the wait ended (epoch ms), or 0 if there was none. */
-export async function waitForBootOrder(context: OperationContext, action: FailoverAction): Promise<number> {
+export async function waitForBootOrder(context: OperationContext): Promise<number> {
   const { op, runtime, signal } = context;
+  const { action } = op;
   const waited = () => op.steps.find(({ name }) => name === STEP);
   // A standby exists to start at once, and a guest that is moved from an online node leaves the others running.
-  if (action.sourceAlive || !plannedSource(action).restores) return 0;
-  if (waited() === undefined && earlierGuests(context, action).length === 0) return 0;
+  if (action !== null && (action.sourceAlive || !plannedSource(action).restores)) return 0;
+  if (waited() === undefined && earlierGuests(context).length === 0) return 0;
   await runStep(context, {
     name: STEP,
     async run(_, { startedAt }) {
       for (;;) {
-        const names = listed(earlierGuests(context, action).map(({ container }) => container));
+        const names = listed(earlierGuests(context).map(({ container }) => container));
         const ms = runtime.clock.now() - startedAt;
         if (names === '') return `waited ${formatDuration(ms)} for guests that start first (startup)`;
         if (ms >= BOOT_ORDER_WAIT_MAX_MS) return `continuing without ${names} after ${formatDuration(ms)}`;
@@ -37,19 +38,38 @@ export async function waitForBootOrder(context: OperationContext, action: Failov
   return waited()?.endedAt ?? 0;
 }
 
-function earlierGuests(context: OperationContext, { from, startup }: FailoverAction): Operation[] {
+/** Keeps later guests waiting for the `up` delay of a guest that was started after a boot, as Proxmox VE does. */
+export function startupDelaySteps({ data }: Operation): Step[] {
+  const ms = Math.min((data.autostart?.startup?.up ?? 0) * 1000, BOOT_ORDER_WAIT_MAX_MS);
+  const run: Step['run'] = async ({ runtime, signal }) => {
+    await waitingFor('the startup delay', runtime.clock.sleep(ms, signal));
+    return `waited ${formatDuration(ms)} (startup)`;
+  };
+  return ms > 0 ? [{ name: 'wait for startup delay', run }] : [];
+}
+
+/** The node whose order applies, and the guest's place in it; null: the operation follows no order. */
+function positionOf({ action, data }: Operation): Pick<FailoverAction, 'from' | 'startup'> | null {
+  const { autostart, inPlace } = data;
+  return autostart === undefined || inPlace === null ? action : { from: inPlace, startup: autostart.startup };
+}
+
+function earlierGuests(context: OperationContext): Operation[] {
   const { op, operations, runtime } = context;
+  const own = positionOf(op);
+  if (own === null) return [];
+  const { from, startup } = own;
   const now = runtime.clock.now();
   return operations.running().filter((other) => {
-    const { action, steps } = other;
-    if (action?.from.cluster !== from.cluster || action.from.node !== from.node) return false;
-    const startedAt = steps.findLast(({ task }) => isTask(task, 'start'))?.task?.endedAt ?? Infinity;
+    const position = other.kind === op.kind ? positionOf(other) : null;
+    if (position?.from.cluster !== from.cluster || position.from.node !== from.node) return false;
+    const startedAt = other.steps.findLast(({ task }) => isTask(task, 'start'))?.task?.endedAt ?? Infinity;
     return (
       startsBefore(
-        { priority: priorityOf(other), startup: action.startup },
+        { priority: priorityOf(other), startup: position.startup },
         { priority: priorityOf(op), startup },
       ) &&
-      now < startedAt + (action.startup?.up ?? 0) * 1000 &&
+      now < startedAt + (position.startup?.up ?? 0) * 1000 &&
       phaseOf(other) !== 'verified' &&
       mayWaitFor(context, other, now)
     );

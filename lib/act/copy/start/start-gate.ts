@@ -144,13 +144,19 @@ export function gatedStart(
  * Checks, before a running copy is stopped for a restart or a move, whether it could be started again. Throws
  * BlockedError.
  */
-export async function stopGate(context: ActContext, guest: ProtectedGuest, at: Copy): Promise<void> {
+export async function stopGate(
+  context: ActContext,
+  guest: ProtectedGuest,
+  at: Copy,
+  inPlace?: 'restart',
+): Promise<void> {
   const seen = await observeGuestFresh(context, guest, { neighbours: true, backups: false });
   await addOnbootOff(context, guest, seen, null);
   const problems = startProblems({
     guest,
     copy: at,
     from: null,
+    inPlace,
     inventory: context.inventory,
     observation: asIfStopped(seen, guest, at),
     now: context.runtime.clock.now(),

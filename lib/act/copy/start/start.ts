@@ -38,7 +38,7 @@ export async function startCopy(
 ): Promise<string> {
   const startedAt = Math.max(
     record.startedAt,
-    await waitForBootOrder(context, action),
+    await waitForBootOrder(context),
     await waitForDependencies(context),
   );
   return retryUntilEvidence(context, { startedAt }, () =>

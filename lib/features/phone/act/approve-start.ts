@@ -4,7 +4,7 @@ import type { ActContext } from '../../../act/operation/context.ts';
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';
 import { BlockedError } from '../../../util/errors.ts';
 import { guestsAwaiting, startBasis } from '../decide/choices.ts';
-import type { FailoverBasis, PhoneRequest } from '../model/questions.ts';
+import type { Choice, PhoneRequest } from '../model/questions.ts';
 import { recordConfirmation } from './approve-failover.ts';
 import { decideFresh } from './situation.ts';
 
@@ -12,7 +12,7 @@ import { decideFresh } from './situation.ts';
 export async function approveStart(
   context: ActContext,
   request: PhoneRequest,
-  basis: FailoverBasis,
+  { basis, declinesMoves }: Extract<Choice, { readonly kind: 'failover' }>,
 ): Promise<void> {
   const at = parseNodeKey(request.place);
   const { situation } = await decideFresh(context, request, () => []);
@@ -21,6 +21,10 @@ export async function approveStart(
   if (guest === undefined) return;
   if (startBasis(situation, at) !== basis)
     throw new BlockedError(`the proof that ${at.node} is off has changed`);
+  if (declinesMoves === true)
+    await context.state.update((s) => {
+      s.failoverDeclinedAt = { ...s.failoverDeclinedAt, [request.place]: request.acceptedAt };
+    });
   if (basis === 'fence') await fenceNode(context, guest, { ...at, isRequested: true });
   else await recordConfirmation(context, request);
 }

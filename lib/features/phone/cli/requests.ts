@@ -98,7 +98,7 @@ async function carryOut(session: Session, request: PhoneRequest): Promise<void> 
     case 'review':
       return sendQuestion(session, request);
     case 'failover': {
-      if (choice.moves.length === 0) return approveStart(session, request, choice.basis);
+      if (choice.moves.length === 0) return approveStart(session, request, choice);
       const decisions = await approveFailover(session, request, choice);
       if (decisions.length > 0)
         await moveSeveral(session, { decisions }, { dryRun: false, json: false, yes: true });

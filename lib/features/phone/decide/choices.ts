@@ -20,6 +20,7 @@ import { canPowerOn } from '../../../model/inventory/fence.ts';
 import type { Target } from '../../../model/inventory/inventory.ts';
 import type { Situation } from '../../../model/situation.ts';
 import type { ApprovedMove, Choice, FailoverBasis } from '../model/questions.ts';
+import { whySuspended } from './codes.ts';
 
 export interface NodeSituation extends Situation {
   readonly busy: ReadonlyMap<string, string>;
@@ -38,8 +39,9 @@ export interface Review {
 export function reviewNode(situation: NodeSituation, at: Target): Review {
   const { inventory, observation, state } = situation;
   const view = observation.clusters[at.cluster];
-  if (view === undefined || isNodeOnline(view, at.node) || nodeInMaintenance(situation, at) !== null)
-    return { decisions: [], choices: [] };
+  if (view === undefined || isNodeOnline(view, at.node)) return { decisions: [], choices: [] };
+  if (nodeInMaintenance(situation, at) !== null)
+    return { decisions: [], choices: withStarts([], situation, at) };
   const names = guestsDownOn(assess(inventory, observation, state), observation, at, state)
     .map(({ name }) => name)
     .filter((name) => inventoryGate(inventory, name) === null);
@@ -73,14 +75,16 @@ export function startBasis(situation: NodeSituation, at: Target): FailoverBasis 
   return view !== undefined && whyNotFence(situation, view, at.node, true) === null ? 'fence' : null;
 }
 
-/** One button supplies the proof for both the failovers and the starts. */
+/** The proof of a failover also starts this node's guests. A further button only starts them. */
 function withStarts(choices: readonly Choice[], situation: NodeSituation, at: Target): readonly Choice[] {
   const starts = guestsAwaiting(situation, at);
   if (starts.length === 0) return choices;
-  if (choices.some(({ kind }) => kind === 'failover'))
-    return choices.map((choice) => (choice.kind === 'failover' ? { ...choice, starts } : choice));
+  const all = choices.map((choice) => (choice.kind === 'failover' ? { ...choice, starts } : choice));
   const basis = startBasis(situation, at);
-  return basis === null ? choices : [...choices, { kind: 'failover', basis, moves: [], starts }];
+  if (basis === null) return all;
+  const start: Choice = { kind: 'failover', basis, moves: [], starts };
+  if (whySuspended(start, `${at.cluster}/${at.node}`, situation.state) !== null) return all;
+  return [...all, all.some(({ kind }) => kind === 'failover') ? { ...start, declinesMoves: true } : start];
 }
 
 /** What `failover` decides for these guests; with `isUnplugged`, after a confirmation, if one would be accepted. */
@@ -127,6 +131,7 @@ export function mayPowerCycle(situation: NodeSituation, at: Target): boolean {
   return (
     view !== undefined &&
     !isFailoverRunning &&
+    state.paused === null &&
     canPowerOn(fencesOf(inventory, at)) &&
     whyNotFence(situation, view, at.node, true) === null &&
     view.fences.some(({ node, power }) => node === at.node && power === 'on') &&

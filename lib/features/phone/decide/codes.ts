@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../../model/state/clock-skew.ts';
 import type { State } from '../../../model/state/state.ts';
-import type { Code, Offer, PhoneRequest, Questions, ReplyTopic } from '../model/questions.ts';
+import type { Choice, Code, Offer, PhoneRequest, Questions, ReplyTopic } from '../model/questions.ts';
 
 /** A deciding button rests on the evidence in its message. */
 export const DECISION_VALID_MS = 10 * 60_000;
@@ -32,9 +32,18 @@ export function isExpired({ choice, offeredAt }: Offer, now: number): boolean {
 export function whyOutdated(offer: Offer, state: State, inventory: string): string | null {
   const { node } = parseNodeKey(offer.place);
   if (outageOf(state, offer.place) !== offer.outage) return `${node} has responded or was powered on`;
-  if (state.paused !== null) return `${state.paused.by} has paused ProxWarden`;
-  if (Object.hasOwn(state.maintenance, offer.place)) return `${node} is in maintenance`;
-  return offer.choice.kind !== 'review' && offer.inventory !== inventory ? 'the inventory has changed' : null;
+  if (offer.choice.kind === 'review') return null;
+  return (
+    whySuspended(offer.choice, offer.place, state) ??
+    (offer.inventory === inventory ? null : 'the inventory has changed')
+  );
+}
+
+/** A pause or a maintenance forbids moves and power cuts, but not the start of guests after a boot. */
+export function whySuspended(choice: Choice, place: string, { paused, maintenance }: State): string | null {
+  if (choice.kind === 'failover' && choice.basis === 'unplugged' && choice.moves.length === 0) return null;
+  if (paused !== null) return `${paused.by} has paused ProxWarden`;
+  return Object.hasOwn(maintenance, place) ? `${parseNodeKey(place).node} is in maintenance` : null;
 }
 
 /**

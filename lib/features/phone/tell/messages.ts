@@ -15,6 +15,7 @@ import { formatMoment, formatSpan } from '../../../util/units.ts';
 import type { Review } from '../decide/choices.ts';
 import { DECISION_VALID_MS } from '../decide/codes.ts';
 import type { Choice, Offer } from '../model/questions.ts';
+import { nodeInMaintenance } from '../../../decide/suspensions.ts';
 
 /** ntfy takes 4,096 bytes, and the warnings must not be cut off. */
 const MAX_GUEST_LINES = 12;
@@ -23,6 +24,8 @@ const MAX_GUEST_LINES = 12;
 export function labelOf(choice: Choice, node: string): string {
   if (choice.kind === 'review') return 'Review failover';
   if (choice.kind === 'power-cycle') return `Power-cycle ${node}`;
+  if (choice.declinesMoves === true)
+    return `${choice.basis === 'fence' ? `Power off ${node}` : `${node} is unplugged`}, only start guests here`;
   const guests = listed(
     choice.moves.map(({ guest }) => guest),
     3,
@@ -45,10 +48,12 @@ export function questionOf(
   const { decisions, choices } = review;
   const { now } = situation;
   const guests = decisions.map((decision) => guestLine(situation, decision, estimator));
-  const starts = choices.flatMap((choice) => (choice.kind === 'failover' ? (choice.starts ?? []) : []));
+  const starts = choices.find((choice) => choice.kind === 'failover')?.starts ?? [];
+  const maintenance = nodeInMaintenance(situation, at);
   const more = guests.length - MAX_GUEST_LINES;
   const lines = [
     evidenceText(situation, at, decisions),
+    ...(maintenance === null ? [] : [`No guest is moved because ${maintenance.why}; ${maintenance.flip}.`]),
     ...adviceOf(choices, at.node),
     ...(starts.length === 0
       ? []
@@ -113,7 +118,9 @@ function adviceOf(choices: readonly Choice[], node: string): string[] {
     ...(bases.includes('unplugged')
       ? [`After unplugging ${node}, leave it unplugged until the failover ends.`]
       : []),
-    ...(bases.join() === 'unplugged' ? ['If you cannot reach it, wait, or ask somebody to unplug it.'] : []),
+    ...([...new Set(bases)].join() === 'unplugged'
+      ? ['If you cannot reach it, wait, or ask somebody to unplug it.']
+      : []),
   ];
 }
 

@@ -152,3 +152,5 @@
 'warning of keep intact backup': pbs-chunk-missing
 'failover: claim': mutual-claim-node-fails
 'cleanup: release pbs*:backup/ct/*/*-*-*T*:*:*Z': mutual-plug
+'start: wait for boot order': autostart-startup-order
+'start: wait for startup delay': autostart-startup-order

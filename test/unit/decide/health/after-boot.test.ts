@@ -24,6 +24,8 @@ function booted(autostart: 'pve' | 'proxwarden' = 'proxwarden', uptimeSeconds: n
 test('starts the current copy right after a boot, even if automatic failover is blocked', () => {
   for (const w of [
     booted(),
+    booted().record('dns', { error: { at: NOW, reason: 'no', operation: 'op-1' } }),
+    booted('pve').record('dns', { onbootBefore: 'on' }).changeDetail('pve1', 101, { onboot: false }),
     booted().entry('dns', { failover: { autostart: 'proxwarden', auto: false, restart: 0 } }),
     booted().record('dns', {
       lastFailoverAt: NOW - MINUTE,
@@ -54,16 +56,12 @@ const not: readonly (readonly [string, World])[] = [
   ],
   ['a start is in progress', booted().changeDetail('pve1', 101, { starting: 'vzstart' })],
   [
-    'an operator stopped the guest',
+    'an operator stopped a guest that never had onboot=1',
     booted().changeDetail('pve1', 101, { lastTask: task('vzstop', BOOTED - MINUTE) }),
   ],
   ['it runs', booted().changeDetail('pve1', 101, { status: 'running' })],
   ['the guest cannot be read', booted().but((w) => void w.view.details.splice(0))],
   ['the node does not respond', booted().but((w) => void (w.node('pve1').apiAnswers = false))],
-  [
-    'the guest is in the error state',
-    booted().record('dns', { error: { at: NOW, reason: 'no', operation: 'op-1' } }),
-  ],
   ['the guest is locked', booted().changeDetail('pve1', 101, { lock: 'backup' })],
   ['the lineage is in doubt', booted().but((w) => w.view.details.push(detailOf('pve2', 1_000_101)))],
   [

@@ -20,7 +20,7 @@ import { remoteOf } from '../../../install/git.ts';
 import { scheduledInventory } from '../../../install/sync-schedule.ts';
 
 export const MUTUAL_PRICE =
-  "With ProxWarden on both nodes, each protects the other, and you confirm each failover. ProxWarden turns onboot off, and starts a node's guests itself after a boot. If the other node is down then, they wait until you confirm that it is off.";
+  "With ProxWarden on both nodes, each protects the other, and you confirm each failover. ProxWarden turns onboot off, and starts a node's guests itself after a boot. If the other node is down then, they wait until you confirm that it is off. If ProxWarden does not run, they stay down, and the other node alerts you with the commands that start them.";
 
 /** Why these two nodes cannot be a mutual pair; null: they can. */
 export async function mutualObstacle(

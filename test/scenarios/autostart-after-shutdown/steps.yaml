@@ -1,0 +1,23 @@
+- cron on pve1 pve2
+- join
+- api POST /nodes/pve1/lxc/101/status/shutdown
+- api POST /nodes/pve2/lxc/102/status/shutdown
+- cron on pve1 pve2, 2 times
+- join
+- expect nothing runs of web
+- shutdown pve1
+- shutdown pve2
+- wait 40m
+- as pve2
+- wipe state
+- revive pve1
+- revive pve2
+- wait 20s
+- cron on pve1 pve2
+- join
+- expect running web on pve1
+- expect running db on pve2
+- stop 101 by hand
+- cron on pve1 pve2, 2 times
+- join
+- expect nothing runs of web

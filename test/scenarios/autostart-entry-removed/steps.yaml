@@ -1,0 +1,14 @@
+- cron on pve1 pve2
+- join
+- as pve1
+- inventory renamed.yaml
+- cron
+- expect onboot 101 off
+- kill pve2
+- inventory off.yaml
+- cron
+- expect onboot 101 off
+- revive pve2
+- wait 1m
+- cron
+- expect onboot 101 on

@@ -1,0 +1,12 @@
+- cron on pve1 pve2
+- join
+- api POST /nodes/pve1/qemu/101/status/suspend todisk=1
+- wait 20s
+- cron on pve1 pve2
+- join
+- expect nothing runs of web
+- reboot pve1
+- wait 2m
+- cron on pve1 pve2
+- join
+- expect running web on pve1

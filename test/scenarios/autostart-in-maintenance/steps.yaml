@@ -1,0 +1,19 @@
+- cron on pve1 pve2
+- join
+- as pve2
+- run maintenance --node pve1 --for 2h
+- as pve1
+- run maintenance --node pve1 --for 2h
+- reboot pve1
+- wait 2m
+- cron on pve1 pve2
+- join
+- expect running web on pve1
+- as pve1
+- run maintenance web --for 2h
+- run pause --for 2h
+- reboot pve1
+- wait 2m
+- cron on pve1 pve2
+- join
+- expect running web on pve1

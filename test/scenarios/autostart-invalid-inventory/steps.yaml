@@ -1,0 +1,20 @@
+- cron on pve1 pve2
+- join
+- inventory typo.yaml
+- reboot pve1
+- wait 2m
+- cron on pve1 pve2
+- join
+- expect running web on pve1
+- inventory hidden.yaml
+- reboot pve1
+- wait 2m
+- cron on pve1 pve2
+- join
+- expect running web on pve1
+- inventory syntax.yaml
+- reboot pve1
+- wait 2m
+- cron on pve1 pve2
+- join
+- expect running web on pve1

@@ -1,0 +1,16 @@
+- cron on pve1 pve2
+- join
+- as pve2
+- run maintenance --node pve1 --for 2h
+- kill pve1
+- revive pve1
+- cron 3
+- expect 0 mails of /pct start/
+- cron
+- expect 1 mails of /pct start 101/
+- expect mail /pct start 103/
+- expect decision of web is blocked instance
+- start 101 by hand
+- start 103 by hand
+- cron 2
+- expect exit 0

@@ -1,0 +1,11 @@
+- api PUT /nodes/pve1/lxc/101/config startup=order=1,up=300
+- cron on pve1 pve2
+- join
+- kill pve1
+- revive pve1
+- cron on pve1 pve2, 5 times
+- expect running web on pve1
+- expect nothing runs of nas
+- join
+- expect running nas on pve1
+- expect 0 mails of /pct start/

@@ -1,0 +1,39 @@
+- cron on pve1 pve2, 2 times
+- join
+- kill pve1
+- kill pve2
+- revive pve1
+- as pve1
+- cron 5
+- press /Review/
+- cron
+- join
+- press /only start/
+- cron
+- join
+- cron
+- expect running web on pve1
+- wait 15m
+- cron 4
+- expect nothing runs of db
+- expect decision of db is blocked auto
+- press /Review/
+- cron
+- join
+- press /Fail over db/
+- cron
+- join
+- expect running db on pve1
+- run pause --for 2h
+- run maintenance --node pve2 --for 2h
+- kill pve1
+- revive pve1
+- cron 5
+- press /Review/
+- cron
+- join
+- press /cord/
+- cron
+- join
+- cron
+- expect running web on pve1

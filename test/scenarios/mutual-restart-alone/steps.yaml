@@ -1,0 +1,22 @@
+- cron on pve1 pve2, 2 times
+- join
+- kill pve1
+- as pve2
+- cron 3
+- run failover --node pve1 --confirm-off pve1 --yes
+- wait 2h
+- cron
+- crash 102
+- crash of web
+- cron 4
+- expect running db on pve2
+- expect running web on pve2
+- cron 12
+- break db
+- cron 5
+- expect 2 calls of /POST .nodes.pve2.lxc.102.status.start/
+- kill pve2
+- revive pve2
+- cron 5
+- expect nothing runs of db
+- expect nothing runs of web
