@@ -1,10 +1,10 @@
 import { defineCommand } from '../lib/cli/command.ts';
-import { commonFlags, dryRunFlag, yesFlag } from '../lib/cli/arguments/options.ts';
+import { commonFlags, dryRunFlag, requesterFlags, yesFlag } from '../lib/cli/arguments/options.ts';
 import { runFailback } from '../lib/cli/commands/failback.ts';
 
 export const failback = defineCommand({
   flags: (y) =>
-    yesFlag(dryRunFlag(commonFlags(y)))
+    requesterFlags(yesFlag(dryRunFlag(commonFlags(y))))
       .positional('names', {
         type: 'string',
         array: true,
@@ -31,6 +31,12 @@ export const failback = defineCommand({
         describe:
           'with --original-vmid, which it implies: the losses to accept, by name and separated by commas',
       })
+      .option('plan', {
+        type: 'string',
+        requiresArg: true,
+        describe: 'execute exactly this plan of a --dry-run, or refuse',
+      })
+      .conflicts('plan', ['original-vmid', 'keep-original', 'accept-loss'])
       .conflicts('keep-original', ['original-vmid', 'accept-loss'])
       .example('$0 failback dns --dry-run', 'show the home node and each precondition')
       .example('$0 failback dns --original-vmid', 'return to the vmid from before the failover')

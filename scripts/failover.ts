@@ -1,10 +1,10 @@
 import { defineCommand } from '../lib/cli/command.ts';
-import { commonFlags, dryRunFlag, yesFlag } from '../lib/cli/arguments/options.ts';
+import { commonFlags, dryRunFlag, requesterFlags, yesFlag } from '../lib/cli/arguments/options.ts';
 import { FOR_ONE, runFailover } from '../lib/cli/commands/failover.ts';
 
 export const failover = defineCommand({
   flags: (y) =>
-    yesFlag(dryRunFlag(commonFlags(y)))
+    requesterFlags(yesFlag(dryRunFlag(commonFlags(y))))
       .positional('names', {
         type: 'string',
         array: true,
@@ -56,17 +56,17 @@ export const failover = defineCommand({
       .option('confirm-off', {
         type: 'string',
         requiresArg: true,
-        describe: 'confirm without a prompt that this node is powered off',
+        describe: 'confirm without a prompt that this node is powered off; a --dry-run only assumes it',
       })
       .option('despite-power', {
         type: 'boolean',
         default: false,
         describe: 'accept that confirmation although its plug or BMC reports on',
       })
-      .conflicts('confirm-off', ['planned', 'plan', 'resume'])
+      .conflicts('confirm-off', ['planned', 'resume'])
       .conflicts('plan', ['to', 'resume', 'backup'])
       .conflicts('resume', ['to', 'planned', 'backup'])
-      .conflicts('node', ['planned', 'plan', ...FOR_ONE])
+      .conflicts('node', ['planned', ...FOR_ONE])
       .example('$0 failover dns --dry-run', 'show each precondition and the id of the plan')
       .example('$0 failover dns --planned --to pve2', 'move dns from an online node, without data loss')
       .example('$0 failover db web', 'move both in order of priority, in parallel as `limits` allows')

@@ -135,7 +135,13 @@ export interface Session extends ActContext {
 export async function openSession(
   args: CommonArgs,
   invocation: Invocation,
-  options: { steps?: boolean; lenient?: boolean; despiteBroken?: boolean; quiet?: boolean } = {},
+  options: {
+    steps?: boolean;
+    lenient?: boolean;
+    despiteBroken?: boolean;
+    quiet?: boolean;
+    requestedBy?: ActContext['requestedBy'];
+  } = {},
 ): Promise<Session> {
   const { io, signal } = invocation;
   const { saveCache, broken, opened, ...loaded } =
@@ -225,6 +231,7 @@ export async function openSession(
     reporter,
     turns: new SlotSignal(),
     signal,
+    requestedBy: options.requestedBy,
     timeouts,
     notifier,
     broken,

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import type { Inventory } from '../model/inventory/inventory.ts';
 import type { Decision, Plan, FailoverRequest, StoredDecision } from '../model/decision.ts';
+import { canonicalJson } from '../inventory/digest.ts';
 
 const LIFETIME_MS = 30 * 60_000;
 
@@ -12,21 +13,26 @@ function planIdentity(decision: StoredDecision): unknown {
   return { container, kind, current, action: action === null ? null : { ...action, backupAt: null } };
 }
 
+export type PlanScope = Pick<Plan, 'node' | 'failback' | 'confirms'>;
+
 /**
  * Creates the plan for these decisions. `requests`: the requests behind them; empty for automatic actions. The plan's
- * id is a hash of its actions, so a second run produces the same id.
+ * id is a hash of its actions, so a second run produces the same id. A plan that takes a confirmation gets a new id
+ * each time, or planning again would renew an old confirmation.
  */
 export function makePlan(
   inventory: Inventory,
   decisions: readonly Decision[],
   now: number,
   requests: readonly FailoverRequest[] = [],
+  scope: PlanScope = {},
 ): Plan {
   const [request, second] = requests;
   const asked = request === undefined ? {} : second === undefined ? { request } : { requests: [...requests] };
   const acts = decisions.map(planIdentity).filter((e) => e !== null);
+  const at = scope.confirms === undefined ? undefined : now;
   const id = createHash('sha256')
-    .update(JSON.stringify({ inventory: inventory.digest, acts, ...asked }))
+    .update(JSON.stringify({ inventory: inventory.digest, acts, ...asked, ...scope, at }))
     .digest('hex')
     .slice(0, 12);
   return {
@@ -37,6 +43,7 @@ export function makePlan(
     inventory: inventory.digest,
     decisions: [...decisions],
     ...asked,
+    ...scope,
   };
 }
 
@@ -44,12 +51,10 @@ export function makePlan(
 export function isSameAction(fresh: StoredDecision, planned: StoredDecision): boolean {
   const fence = fresh.action?.fence ?? [];
   if (!fence.every((node) => planned.action?.fence.includes(node) ?? false)) return false;
-  const strip = (decision: StoredDecision): string =>
-    JSON.stringify(
-      planIdentity(
-        decision.action === null ? decision : { ...decision, action: { ...decision.action, fence: [] } },
-      ),
-    );
+  // The measured use of memory and storage differs at every read, and queuing changes no action.
+  const ignored = { fence: [], takes: undefined, inTurn: undefined };
+  const strip = ({ action, ...decision }: StoredDecision): string =>
+    canonicalJson(planIdentity({ ...decision, action: action === null ? null : { ...action, ...ignored } }));
   return strip(fresh) === strip(planned);
 }
 

@@ -255,5 +255,16 @@ export const Plan = z.object({
   request: FailoverRequest.optional(),
   /** The requests of a plan for several guests. */
   requests: z.array(FailoverRequest).optional(),
+  /** The node (`cluster/node`) by which the guests were selected. */
+  node: z.string().optional(),
+  /** For a failback: by guest, the consent to overwrite its original. */
+  failback: z
+    .record(z.string(), z.object({ acceptedLosses: z.array(z.string()).readonly() }).nullable())
+    .optional(),
+  /**
+   * The plan assumes a confirmation that this node is off, and accepts it once, during this outage (`outageOf`). An
+   * older version assumes nothing, and so rejects the plan as stale.
+   */
+  confirms: z.object({ place: z.string(), outage: z.string(), used: z.literal(true).optional() }).optional(),
 });
 export type Plan = z.infer<typeof Plan>;

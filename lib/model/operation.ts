@@ -69,6 +69,10 @@ export const RollbackCause = z.object({
 });
 export type RollbackCause = z.infer<typeof RollbackCause>;
 
+/** Who asked for an operation, and why. The reason may be empty. */
+const Requester = z.object({ actor: z.string(), reason: z.string() });
+export type Requester = z.infer<typeof Requester>;
+
 export const Operation = z.object({
   /** 2: an operation on a VM. Versions without VM support don't know this format, and so ignore the journal. */
   version: z.union([z.literal(1), z.literal(2)]),
@@ -94,6 +98,7 @@ export const Operation = z.object({
    * `failed`: not fully rolled back. `error`: an operator has to decide.
    */
   status: z.enum(['running', 'done', 'cancelled', 'failed', 'error']),
+  requestedBy: Requester.optional(),
   reason: z.string(),
   inventory: z.string(),
   /** Set if `sync` follows the inventory. */

@@ -6,6 +6,7 @@ import type { ActContext } from '../operation/context.ts';
 import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
 import { clearAlarmIfConfirmed, nodesToConfirmTogether } from '../../decide/nodes/wrong-plug.ts';
 import { fencesOf } from '../../model/cluster/node-key.ts';
+import type { State } from '../../model/state/state.ts';
 
 export interface NodeRef {
   readonly cluster: string;
@@ -40,17 +41,16 @@ export function resolveNode(inventory: Inventory, named: string): NodeRef {
 }
 
 /**
- * Records the confirmation of `by`. `despitePower` overrides a plug or BMC that reports "on". Throws InputError if the
- * inventory allows no manual fence, and BlockedError if the node responds or one of its fences reports power on.
+ * Checks that a confirmation would be accepted. `despitePower` overrides a plug or BMC that reports "on". Throws
+ * InputError if the inventory allows no manual fence, and BlockedError if the node responds or has power.
  */
-export async function confirmNodeOff(
+export async function checkConfirmable(
   context: ConfirmContext,
   place: NodeRef,
-  { by, despitePower }: { readonly by: string; readonly despitePower: boolean },
-): Promise<FenceConfirmation> {
-  const { inventory, runtime, state } = context;
-  const { cluster, node } = place;
-  const fences = fencesOf(inventory, place);
+  despitePower: boolean,
+): Promise<{ readonly validMs: number; readonly notes: string[] }> {
+  const { node } = place;
+  const fences = fencesOf(context.inventory, place);
   const manual = fences.find((f) => f.driver === 'manual');
   if (manual?.driver !== 'manual')
     throw new InputError(
@@ -58,15 +58,35 @@ export async function confirmNodeOff(
     );
   const notes = await assertNotResponding(context, place);
   if (!despitePower) await assertNotPoweredOn(context, place);
+  return { validMs: manual.validMs, notes };
+}
+
+interface ConfirmOptions {
+  readonly by: string;
+  readonly despitePower: boolean;
+  /** Runs while the state is locked. If it throws, nothing is recorded. */
+  readonly admit?: (state: State) => void;
+}
+
+/** Records the confirmation of `by`. Throws like `checkConfirmable`. */
+export async function confirmNodeOff(
+  context: ConfirmContext,
+  place: NodeRef,
+  { by, despitePower, admit }: ConfirmOptions,
+): Promise<FenceConfirmation> {
+  const { runtime, state } = context;
+  const { cluster, node } = place;
+  const { validMs, notes } = await checkConfirmable(context, place, despitePower);
   const at = runtime.clock.now();
   const key = `${cluster}/${node}`;
   const before = nodesToConfirmTogether(state.read(), key);
   const after = await state.update((s) => {
+    admit?.(s);
     s.fenceConfirmed[key] = { at, by };
     clearAlarmIfConfirmed(s, key);
   });
   notes.push(...wrongPlugAdvice(before, nodesToConfirmTogether(after, key)));
-  return { cluster, node, at, by, validUntil: at + manual.validMs, notes };
+  return { cluster, node, at, by, validUntil: at + validMs, notes };
 }
 
 /** The operator's remaining steps if fencing one of two nodes took both down. */

@@ -1,5 +1,6 @@
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Inventory, ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { Requester } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { TimeoutCache } from '../../observe/checks/timeout-cache.ts';
 import type { Runtime } from '../../model/runtime.ts';
@@ -18,6 +19,8 @@ export interface ActContext {
   readonly reporter: Reporter;
   readonly turns: SlotSignal;
   readonly signal: AbortSignal | undefined;
+  /** Recorded in each journal that is created. */
+  readonly requestedBy?: Requester | undefined;
   /** Timeouts remembered between polls. By default, each poll waits for them again. */
   readonly timeouts?: TimeoutCache | undefined;
   /** Receives each fresh observation of guests (read-watch.ts). */

@@ -15,7 +15,7 @@ type OperationFields = Pick<Operation, 'kind' | 'reason' | 'action'> & {
  * receives the running operations while no other can start, and its errors propagate.
  */
 export function createOperation(
-  { operations, runtime, inventory, state }: ActContext,
+  { operations, runtime, inventory, state, requestedBy }: ActContext,
   guest: ProtectedGuest,
   given: OperationFields,
   admit?: (running: readonly Operation[]) => void,
@@ -32,6 +32,7 @@ export function createOperation(
     createdAt: now,
     endedAt: null,
     status: 'running',
+    ...(requestedBy === undefined ? {} : { requestedBy }),
     reason: given.reason,
     inventory: inventory.digest,
     ...revisionOf(inventory),

@@ -20,14 +20,26 @@ import { observeGuestsFresh, observeGuestFresh } from '../operation/observe-fres
 import { stopAt } from '../../decide/gate.ts';
 import { otherInstance } from '../../decide/instances.ts';
 import { refuseOtherInstance } from '../operation/current-copy.ts';
+import { withConfirmation } from '../../decide/nodes/simulate-confirmation.ts';
 
-/** The decision on a request. Throws InputError for a guest with `mode: off`. */
+/**
+ * The decision on a request. `assumedOff`: decides as after a confirmation that this node is off. Throws InputError for
+ * a guest with `mode: off`.
+ */
 export async function decideRequest(
   context: ActContext,
   guest: ProtectedGuest,
   request: FailoverRequest,
+  assumedOff?: Target,
 ): Promise<Decision> {
-  return decideOn(context, guest, await observeGuest(context, guest, request.backup?.volid), request);
+  const seen = await observeGuest(context, guest, request.backup?.volid);
+  return decideOn(context, guest, assumingOff(context, seen, assumedOff), request);
+}
+
+function assumingOff({ inventory, runtime }: ActContext, seen: Snapshot, node: Target | undefined): Snapshot {
+  if (node === undefined) return seen;
+  const confirmed = withConfirmation({ ...seen, inventory, now: runtime.clock.now() }, node);
+  return { ...seen, observation: confirmed ?? seen.observation };
 }
 
 /** Whether a guest's failback may overwrite an original that may contain unique data; null: it may not. */
@@ -187,9 +199,11 @@ async function decideOn(
 export async function decideRequests(
   context: ActContext,
   failbackRequests: readonly (readonly [ProtectedGuest, FailoverRequest])[],
+  assumedOff?: Target,
 ): Promise<Decision[]> {
   const guests = failbackRequests.map(([guest]) => guest);
-  return decideAll(context, await observeGuests(context, guests), failbackRequests);
+  const seen = await observeGuests(context, guests);
+  return decideAll(context, assumingOff(context, seen, assumedOff), failbackRequests);
 }
 
 async function observeGuests(context: ActContext, guests: readonly ProtectedGuest[]): Promise<Snapshot> {

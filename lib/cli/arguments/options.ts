@@ -66,3 +66,14 @@ export function yesFlag<T>(yargs: Argv<T>) {
     describe: 'do not ask before stopping a running guest or moving several',
   });
 }
+
+/** Adds --reason and --actor, for the journal. */
+export function requesterFlags<T>(yargs: Argv<T>) {
+  return yargs
+    .option('reason', { type: 'string', requiresArg: true, describe: 'record this reason in the journal' })
+    .option('actor', {
+      type: 'string',
+      requiresArg: true,
+      describe: 'record this name in the journal, instead of your user name',
+    });
+}

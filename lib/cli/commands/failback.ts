@@ -11,13 +11,16 @@ import { prompterFor, type Prompter } from '../terminal/prompt.ts';
 import { resolveNodeKey } from '../../decide/begin-suspension.ts';
 import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
-import type { Decision } from '../../model/decision.ts';
+import type { Decision, Plan } from '../../model/decision.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { wrapLines } from '../../tell/formats/wrap.ts';
 import { listed } from '../../util/text.ts';
 import type { CommonArgs } from '../directories.ts';
+import { requesterOf, type RequesterArgs } from '../user-name.ts';
+import { executePlan, saveDryRunPlan } from '../move/saved-plans.ts';
 
-interface FailbackArgs extends CommonArgs {
+interface FailbackArgs extends CommonArgs, RequesterArgs {
+  readonly plan: string | undefined;
   readonly dryRun: boolean;
   readonly yes: boolean;
   readonly names: readonly string[];
@@ -41,8 +44,11 @@ export async function runFailback(args: FailbackArgs, invocation: Invocation): P
   const isInteractive = !args.yes && !args.json && (invocation.io.tty || invocation.asker !== undefined);
   const asker = isInteractive ? prompterFor(invocation) : null;
   const consentOf = consentFrom(args, asker !== null);
-  const session = await openSession(args, invocation, { steps: true });
+  const requestedBy = requesterOf(args, invocation.runtime.env);
+  const session = await openSession(args, invocation, { steps: true, requestedBy });
   try {
+    if (args.plan !== undefined)
+      return await executePlan(session, { ...args, names, plan: args.plan, command: 'failback' });
     if (name === undefined || second !== undefined)
       return await several(session, { ...args, names }, consentOf, asker);
     const guest = requireGuest(session.inventory, name);
@@ -50,7 +56,8 @@ export async function runFailback(args: FailbackArgs, invocation: Invocation): P
     const { decision, home, current } = await decideFailback(session, guest, consentOf);
     if (decision !== null) {
       await confirm(session, [decision], args.dryRun ? null : asker);
-      return await moveGuest(session, { guest, decision }, { ...args, yes: true });
+      const plan = args.dryRun ? saveFailbackPlan(session, [decision], consentOf) : null;
+      return await moveGuest(session, { guest, decision, plan }, { ...args, yes: true });
     }
     await session.reporter.end();
     printOut(
@@ -83,8 +90,8 @@ async function several(
 ): Promise<ExitCode> {
   const { inventory, state, invocation } = session;
   const { io } = invocation;
-  const node =
-    args.node === undefined ? undefined : parseNodeKey(resolveNodeKey(inventory, state.read(), args.node));
+  const place = args.node === undefined ? undefined : resolveNodeKey(inventory, state.read(), args.node);
+  const node = place === undefined ? undefined : parseNodeKey(place);
   const guests =
     node === undefined
       ? args.names.map((name) => requireGuest(inventory, name))
@@ -95,13 +102,26 @@ async function several(
   if (atHome.length > 0 && !args.json) printOut(io, `already on the home node: ${listed(atHome)}`);
   if (decisions.length > 0) {
     await confirm(session, decisions, args.dryRun ? null : asker);
-    return moveSeveral(session, { decisions }, { ...args, yes: true });
+    const plan = args.dryRun ? saveFailbackPlan(session, decisions, consentOf, place) : null;
+    return moveSeveral(session, { decisions, plan }, { ...args, yes: true });
   }
   await session.reporter.end();
   if (args.json) io.out(toJson({ operations: [], left: [] }));
   else if (atHome.length === 0)
     printOut(io, `nothing to fail back: no protected guest has its home on ${node?.node ?? ''}`);
   return EXIT.ok;
+}
+
+function saveFailbackPlan(
+  session: Session,
+  decisions: readonly Decision[],
+  consentOf: ConsentOf,
+  node?: string,
+): Plan | null {
+  const failback = Object.fromEntries(
+    decisions.map(({ container }) => [container, consentOf(requireGuest(session.inventory, container))]),
+  );
+  return saveDryRunPlan(session, decisions, [], { failback, node });
 }
 
 /** Asks once for all guests. Throws InputError if the operator declines. */

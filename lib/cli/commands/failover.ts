@@ -4,7 +4,7 @@ import type { Invocation } from '../command.ts';
 import { decideWithConfirmation, type ConfirmArgs } from '../move/confirm-off.ts';
 import { finishAndPrint, moveGuest, type MoveArgs } from '../move/move.ts';
 import { moveSeveral } from '../move/move-several.ts';
-import { decisionsFromPlan, saveDryRunPlan } from '../move/saved-plans.ts';
+import { executePlan, saveDryRunPlan } from '../move/saved-plans.ts';
 import { printOut } from '../terminal/print.ts';
 import { UsageError } from '../arguments/usage-errors.ts';
 import { refuseBusy } from '../../act/operation/running.ts';
@@ -20,8 +20,9 @@ import { toJson } from '../../tell/formats/json.ts';
 import { listed } from '../../util/text.ts';
 import { parseDuration } from '../../util/units.ts';
 import type { CommonArgs } from '../directories.ts';
+import { requesterOf, type RequesterArgs } from '../user-name.ts';
 
-interface FailoverArgs extends CommonArgs {
+interface FailoverArgs extends CommonArgs, RequesterArgs {
   readonly dryRun: boolean;
   readonly yes: boolean;
   readonly names: readonly string[];
@@ -51,10 +52,9 @@ export async function runFailover(args: FailoverArgs, invocation: Invocation): P
   const singleGuestFlag = FOR_ONE.find((flag) => args[flag] !== undefined);
   if (second !== undefined && singleGuestFlag !== undefined)
     throw new InputError(`--${singleGuestFlag} applies to a single guest, but you named ${listed(names)}`);
-  if (args.confirmOff !== undefined && args.dryRun)
-    throw new InputError('--confirm-off records a confirmation, so it cannot be combined with --dry-run');
   const session = await openSession(args, invocation, {
     steps: true,
+    requestedBy: requesterOf(args, invocation.runtime.env),
     // A run that uses the last valid inventory has handed this operation over.
     despiteBroken: args.resume !== undefined,
   });
@@ -64,6 +64,8 @@ export async function runFailover(args: FailoverArgs, invocation: Invocation): P
         ? null
         : resolveNodeKey(session.inventory, session.state.read(), args.confirmOff);
     const confirming = { ...args, confirmOff };
+    if (args.plan !== undefined)
+      return await executePlan(session, { ...confirming, names, plan: args.plan, command: 'failover' });
     if (name === undefined || second !== undefined) return await several(session, names, confirming);
     const guest = requireGuest(session.inventory, name);
     if (args.resume !== undefined) {
@@ -75,19 +77,15 @@ export async function runFailover(args: FailoverArgs, invocation: Invocation): P
       return await finishAndPrint(session, op, args.json);
     }
     refuseBusy(session, guest);
-    if (args.plan !== undefined) {
-      const [decision] = await decisionsFromPlan(session, args.plan, [guest], args);
-      if (decision === undefined) throw new Error('bug: the plan has no decision for its guest');
-      return await moveGuest(session, { guest, decision }, args);
-    }
     const request = requestOf(args, guest);
     const {
       decisions: [decision],
-    } = await decideWithConfirmation(session, confirming, async (context) => [
-      await decideRequest(context, guest, request),
+      confirms,
+    } = await decideWithConfirmation(session, confirming, async (context, assumedOff) => [
+      await decideRequest(context, guest, request, assumedOff),
     ]);
     if (decision === undefined) throw new Error('bug: a request has no decision');
-    const plan = args.dryRun ? saveDryRunPlan(session, [decision], [request]) : null;
+    const plan = args.dryRun ? saveDryRunPlan(session, [decision], [request], { confirms }) : null;
     return await moveGuest(session, { guest, decision, plan }, args);
   } finally {
     await session.close();
@@ -109,18 +107,16 @@ async function several(
       ? names.map((name) => requireGuest(inventory, name))
       : await findGuestsDownOn(session, parseNodeKey(place));
   if (guests.length > 0) {
-    if (args.plan !== undefined)
-      return moveSeveral(
-        session,
-        { decisions: await decisionsFromPlan(session, args.plan, guests, args) },
-        args,
-      );
     const wishes = guests.map((guest) => [guest, requestOf(args, guest)] as const);
-    const { decisions, isAgreed } = await decideWithConfirmation(session, args, (context) =>
-      decideRequests(context, wishes),
+    const { decisions, isAgreed, confirms } = await decideWithConfirmation(
+      session,
+      args,
+      (context, assumedOff) => decideRequests(context, wishes, assumedOff),
     );
     const requests = wishes.map(([, request]) => request);
-    const plan = args.dryRun ? saveDryRunPlan(session, decisions, requests) : null;
+    const plan = args.dryRun
+      ? saveDryRunPlan(session, decisions, requests, { confirms, node: place ?? undefined })
+      : null;
     return moveSeveral(session, { decisions, plan }, { ...args, yes: args.yes || isAgreed });
   }
   await session.reporter.end();

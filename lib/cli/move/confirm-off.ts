@@ -1,7 +1,8 @@
 /** Lets `failover` take an operator's confirmation that a node is powered off, where only that proof is missing. */
-import { confirmNodeOff, confirmationText } from '../../act/fence/confirm.ts';
+import { checkConfirmable, confirmNodeOff, confirmationText } from '../../act/fence/confirm.ts';
 import { InputError } from '../../util/errors.ts';
-import type { Decision } from '../../model/decision.ts';
+import type { Decision, Plan } from '../../model/decision.ts';
+import type { Target } from '../../model/inventory/inventory.ts';
 import { fencesOf, parseNodeKey } from '../../model/cluster/node-key.ts';
 import { wrapLines } from '../../tell/formats/wrap.ts';
 import { listed } from '../../util/text.ts';
@@ -12,7 +13,7 @@ import type { ActContext } from '../../act/operation/context.ts';
 import { withRetryCommand } from '../../act/operation/repeat-reads.ts';
 import { decideOnCompleteReads } from '../../act/run/repeat-request.ts';
 import { blockingGate, stopAt } from '../../decide/gate.ts';
-import { confirmationStatus } from '../../decide/nodes/confirmed-off.ts';
+import { outageOf, confirmationStatus } from '../../decide/nodes/confirmed-off.ts';
 
 export interface ConfirmArgs {
   /** `--confirm-off`, as `cluster/node`. */
@@ -23,20 +24,38 @@ export interface ConfirmArgs {
   readonly planned?: boolean | undefined;
 }
 
+interface Decided {
+  readonly decisions: readonly Decision[];
+  /** The operator's answer covered all guests, so no further prompt is needed. */
+  readonly isAgreed: boolean;
+  /** The confirmation that a dry run has assumed instead of recording it. */
+  readonly confirms?: Plan['confirms'];
+}
+
 /**
- * Decides, and decides again after each required confirmation. `isAgreed`: the operator's answer covered all guests, so
- * no further prompt is needed. Throws what `fence confirm` throws, and InputError if the operator declines.
+ * Decides, and decides again after each required confirmation. Throws what `fence confirm` throws, and InputError if
+ * the operator declines.
  */
 export async function decideWithConfirmation(
   session: Session,
   args: ConfirmArgs,
-  decide: (context: ActContext) => Promise<readonly Decision[]>,
-): Promise<{ readonly decisions: readonly Decision[]; readonly isAgreed: boolean }> {
+  decide: (context: ActContext, assumedOff?: Target) => Promise<readonly Decision[]>,
+): Promise<Decided> {
   const { invocation, reporter, runtime } = session;
   const { io } = invocation;
   const note = (text: string): void =>
     reporter.report({ kind: 'note', level: 'info', container: null, text });
   const since = runtime.clock.now();
+  if (args.dryRun && args.confirmOff !== null) {
+    const place = args.confirmOff;
+    const node = parseNodeKey(place);
+    const outage = outageOf(session.state.read(), place);
+    await checkConfirmable(session, node, args.despitePower);
+    const assumed = await decideOnCompleteReads(session, { since, isConfirmed: false }, (context) =>
+      decide(context, node),
+    );
+    return { decisions: assumed, isAgreed: false, confirms: { place, outage } };
+  }
   const decideRepeatedly = async (isConfirmed: boolean): Promise<readonly Decision[]> => {
     if (args.planned === true) return decide(session);
     const found = await decideOnCompleteReads(session, { since, isConfirmed }, decide);
@@ -61,7 +80,7 @@ export async function decideWithConfirmation(
       for (const decision of waiting)
         if (decision.gates.some(({ gate }) => gate === 'backup')) approved.add(decision);
     }
-    const by = operatorName(runtime.env);
+    const by = session.requestedBy?.actor ?? operatorName(runtime.env);
     note(
       confirmationText(
         await confirmNodeOff(session, parseNodeKey(place), { by, despitePower: args.despitePower }),

@@ -103,11 +103,19 @@ function resultText(op: Operation, outcome: OperationOutcome, json: boolean): st
 }
 
 /** Whether the decision starts an operation. */
-export function isActionable({ kind }: Decision): boolean {
+export function isActionable({ kind }: Pick<Decision, 'kind'>): boolean {
   return kind === 'failover' || kind === 'start' || kind === 'restart';
 }
 
+export function planCommand({ failback }: Plan): 'failover' | 'failback' {
+  return failback === undefined ? 'failover' : 'failback';
+}
+
 /** The command that executes a plan. */
-export function planLine({ id }: Plan, name: string): string {
-  return `to execute this plan within 30 min, run \`proxwarden failover ${name} --plan ${id}\``;
+export function planLine(plan: Plan, name: string): string {
+  const command = `proxwarden ${planCommand(plan)} ${name} --plan ${plan.id}`;
+  const place = plan.confirms?.place;
+  return place === undefined
+    ? `to execute this plan within 30 min, run \`${command}\``
+    : `to execute this plan within 30 min, make sure that ${place} is powered off, then run \`${command} --confirm-off ${place}\``;
 }

@@ -1,95 +1,185 @@
-/**
- * Stores the plans of `failover --dry-run` and `decide`, and executes them for `failover --plan ID`: exactly as
- * planned, or not at all.
- */
-import { busyGuests } from '../../act/operation/running.ts';
-import { decideRequest, decideRequests } from '../../act/run/request.ts';
+/** Stores the plans of dry runs, and executes them and those of `decide`: exactly as planned, or not at all. */
+import { confirmationText, confirmNodeOff } from '../../act/fence/confirm.ts';
+import type { ActContext } from '../../act/operation/context.ts';
+import { busyGuests, refuseBusy } from '../../act/operation/running.ts';
+import { decideOnCompleteReads } from '../../act/run/repeat-request.ts';
+import { decideFailbacks, decideRequest, decideRequests } from '../../act/run/request.ts';
+import { resolveNodeKey } from '../../decide/begin-suspension.ts';
 import { decide } from '../../decide/decide.ts';
-import { makePlan, planHasActions, isSameAction } from '../../decide/plan.ts';
-import { BlockedError, InputError } from '../../util/errors.ts';
-import type { Decision, Plan, FailoverRequest } from '../../model/decision.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { outageOf } from '../../decide/nodes/confirmed-off.ts';
+import { makePlan, planHasActions, isSameAction, type PlanScope } from '../../decide/plan.ts';
+import { BlockedError, InputError, type ExitCode } from '../../util/errors.ts';
+import { parseNodeKey } from '../../model/cluster/node-key.ts';
+import type { Decision, Plan, FailoverRequest, StoredDecision } from '../../model/decision.ts';
+import type { State } from '../../model/state/state.ts';
 import { observe } from '../../observe/observe.ts';
 import { loadPlan, savePlan } from '../../state/plans.ts';
 import { decisionText } from '../../tell/progress/format.ts';
 import { requireGuest, type Session } from '../session.ts';
+import { operatorName } from '../user-name.ts';
+import { isActionable, moveGuest, planCommand, planLine, type MoveArgs } from './move.ts';
+import { moveSeveral } from './move-several.ts';
 
 /** Stores a dry run's plan for `--plan ID`. Returns null if it has no actions. */
 export function saveDryRunPlan(
   { inventory, state, runtime }: Session,
   decisions: readonly Decision[],
   requests: readonly FailoverRequest[],
+  scope: PlanScope,
 ): Plan | null {
   const now = runtime.clock.now();
-  const plan = makePlan(inventory, decisions, now, requests);
+  const plan = makePlan(inventory, decisions, now, requests, scope);
   if (!planHasActions(plan)) return null;
   savePlan(state.local, plan, now);
   return plan;
 }
 
-/** The plan's decisions for these guests. Throws BlockedError unless a fresh poll leads to the same ones. */
-export async function decisionsFromPlan(
-  session: Session,
-  id: string,
-  guests: readonly ProtectedGuest[],
-  flags: { readonly planned?: boolean | undefined },
-): Promise<Decision[]> {
+interface PlanArgs extends MoveArgs {
+  readonly command: 'failover' | 'failback';
+  readonly plan: string;
+  readonly names: readonly string[];
+  readonly node: string | undefined;
+  readonly planned?: boolean | undefined;
+  /** `cluster/node`. */
+  readonly confirmOff?: string | null;
+  readonly despitePower?: boolean;
+}
+
+/** Moves the selected guests of a plan. Throws BlockedError unless a fresh poll leads to the same decisions. */
+export async function executePlan(session: Session, args: PlanArgs): Promise<ExitCode> {
   const { inventory, state, runtime } = session;
-  const plan = loadPlan(state.local, id, runtime.clock.now());
-  const replanOptions = { hint: replanHint(plan) };
-  if (flags.planned === true && !isPlannedMove(plan))
-    throw new InputError(`plan ${id} is not a planned move and may lose data; nothing was done`, {
-      hint: `to plan a move without data loss, run \`proxwarden failover ${guests.map(({ name }) => name).join(' ')} --planned --dry-run\``,
-    });
-  if (plan.inventory !== inventory.digest)
-    throw new BlockedError(`plan ${id} is stale because the inventory has changed`, replanOptions);
-  const planned = guests.map(({ name }) => {
+  const [first, second] = args.names.map((name) => requireGuest(inventory, name));
+  const guest = second === undefined ? first : undefined;
+  if (guest !== undefined) refuseBusy(session, guest);
+  const plan = loadPlan(state.local, args.plan, runtime.clock.now());
+  assertSameKind(plan, args);
+  if (plan.inventory !== inventory.digest) throw staleError(plan, 'the inventory has changed');
+  assertConfirmationOpen(plan, state.read());
+  const planned = selectDecisions(session, plan, args);
+  const fresh = await (plan.confirms === undefined
+    ? decideAgain(session, plan)
+    : decideOnCompleteReads(session, { since: plan.at, isConfirmed: true }, (context) =>
+        decideAgain(context, plan),
+      ));
+  const decisions = planned.map((before) => {
+    const now = fresh.find((d) => d.container === before.container);
+    if (now !== undefined && isSameAction(now, before)) return now;
+    const gone = plan.failback === undefined ? 'is no longer monitored' : 'is on its home node';
+    const change = now === undefined ? `${before.container} ${gone}` : decisionText(now, true);
+    throw staleError(plan, `the situation has changed (${change})`);
+  });
+  if (!args.dryRun) await recordConfirmation(session, plan, args);
+  const [decision] = decisions;
+  return guest === undefined || decision === undefined
+    ? moveSeveral(session, { decisions }, args)
+    : moveGuest(session, { guest, decision }, args);
+}
+
+/** Throws InputError if the plan does something other than the command line states. */
+function assertSameKind(plan: Plan, { command, planned, confirmOff = null }: PlanArgs): void {
+  const names = plan.decisions
+    .filter(isActionable)
+    .map(({ container }) => container)
+    .join(' ');
+  const refusal = (why: string, hint = planLine(plan, names)): InputError =>
+    new InputError(`plan ${plan.id} ${why}; nothing was done`, { hint });
+  if (command !== planCommand(plan)) throw refusal(`is not a ${command}`);
+  if (planned === true && !isPlannedMove(plan))
+    throw refusal(
+      'is not a planned move and may lose data',
+      `to plan a move without data loss, run \`proxwarden failover ${names} --planned --dry-run\``,
+    );
+  if (confirmOff !== (plan.confirms?.place ?? null))
+    throw refusal(
+      plan.confirms === undefined
+        ? 'takes no confirmation that a node is off'
+        : `requires the confirmation that ${plan.confirms.place} is off`,
+    );
+}
+
+/** With --node this includes the guests that cannot be moved, so that the result names them. */
+function selectDecisions(
+  { inventory, state }: Session,
+  plan: Plan,
+  { names, node }: PlanArgs,
+): readonly StoredDecision[] {
+  if (node !== undefined) {
+    if (resolveNodeKey(inventory, state.read(), node) === plan.node) return plan.decisions;
+    throw new InputError(`plan ${plan.id} was not created for node ${node}`);
+  }
+  return [...new Set(names.map((name) => requireGuest(inventory, name).name))].map((name) => {
     const found = plan.decisions.find((d) => d.container === name);
-    if (found === undefined) throw new InputError(`plan ${id} does not include ${name}`);
-    if (found.kind !== 'failover' && found.kind !== 'start' && found.kind !== 'restart')
-      throw new BlockedError(`plan ${id} has no action for ${name}: ${found.why}`);
+    if (found === undefined) throw new InputError(`plan ${plan.id} does not include ${name}`);
+    if (!isActionable(found))
+      throw new BlockedError(`plan ${plan.id} has no action for ${name}: ${found.why}`);
     return found;
   });
-  const fresh = await decideAgain(session, plan);
-  return planned.map((before) => {
-    const now = fresh.find((d) => d.container === before.container);
-    if (now === undefined || !isSameAction(now, before))
-      throw new BlockedError(
-        `plan ${id} is stale because the situation has changed (${now === undefined ? `${before.container} is no longer monitored` : decisionText(now, true)})`,
-        replanOptions,
-      );
-    return now;
+}
+
+/** A queued or repeated command carries an old confirmation, which proves nothing about the node now. */
+function assertConfirmationOpen(plan: Plan, state: State): void {
+  if (plan.confirms === undefined) return;
+  const { place, outage, used } = plan.confirms;
+  if (used === true) throw staleError(plan, 'its confirmation has already been used');
+  if (outageOf(state, place) !== outage)
+    throw staleError(plan, `${parseNodeKey(place).node} has responded or was powered on since`);
+}
+
+async function recordConfirmation(session: Session, plan: Plan, args: PlanArgs): Promise<void> {
+  const { confirms } = plan;
+  if (confirms === undefined) return;
+  const { state, runtime, reporter, requestedBy } = session;
+  const confirmation = await confirmNodeOff(session, parseNodeKey(confirms.place), {
+    by: requestedBy?.actor ?? operatorName(runtime.env),
+    despitePower: args.despitePower === true,
+    admit(current) {
+      const now = runtime.clock.now();
+      assertConfirmationOpen(loadPlan(state.local, plan.id, now), current);
+      savePlan(state.local, { ...plan, confirms: { ...confirms, used: true } }, now);
+    },
   });
+  reporter.report({ kind: 'note', level: 'info', container: null, text: confirmationText(confirmation) });
 }
 
 function isPlannedMove({ request, requests = request === undefined ? [] : [request] }: Plan): boolean {
   return requests.length > 0 && requests.every(({ mode }) => mode === 'planned');
 }
 
-async function decideAgain(session: Session, { request, requests }: Plan): Promise<Decision[]> {
-  const { inventory } = session;
+async function decideAgain(context: ActContext, plan: Plan): Promise<readonly Decision[]> {
+  const { inventory } = context;
+  const { request, requests, failback, confirms, node } = plan;
+  if (failback !== undefined) {
+    const guests = Object.keys(failback).map((name) => requireGuest(inventory, name));
+    const home = node === undefined ? undefined : parseNodeKey(node);
+    return (await decideFailbacks(context, guests, ({ name }) => failback[name] ?? null, home)).decisions;
+  }
+  const assumedOff = confirms === undefined ? undefined : parseNodeKey(confirms.place);
   if (request !== undefined)
-    return [await decideRequest(session, requireGuest(inventory, request.container), request)];
-  if (requests === undefined) return decideNow(session);
+    return [await decideRequest(context, requireGuest(inventory, request.container), request, assumedOff)];
+  if (requests === undefined) return decideNow(context);
   return decideRequests(
-    session,
+    context,
     requests.map((wanted) => [requireGuest(inventory, wanted.container), wanted]),
+    assumedOff,
   );
 }
 
-/** The command that creates the plan again. */
-function replanHint({ request, requests = request === undefined ? [] : [request] }: Plan): string {
-  const names = requests.map(({ container }) => container).join(' ');
-  return names === ''
-    ? 'run `proxwarden check` and `proxwarden decide` again'
-    : `run \`proxwarden failover ${names} --dry-run\` again, with the same flags`;
+function staleError(plan: Plan, why: string): BlockedError {
+  const names = plan.decisions.map(({ container }) => container).join(' ');
+  const selection = plan.node === undefined ? names : `--node ${plan.node}`;
+  return new BlockedError(`plan ${plan.id} is stale because ${why}`, {
+    hint:
+      (plan.request ?? plan.requests ?? plan.failback) === undefined
+        ? 'run `proxwarden check` and `proxwarden decide` again'
+        : `run \`proxwarden ${planCommand(plan)} ${selection} --dry-run\` again, with the same flags`,
+  });
 }
 
 /** The automatic decisions that are due now, based on a fresh poll. */
-async function decideNow(session: Session): Promise<Decision[]> {
-  const { inventory, state, apis, runtime, signal } = session;
+async function decideNow(context: ActContext): Promise<Decision[]> {
+  const { inventory, state, apis, runtime, signal } = context;
   const observation = await observe({ inventory, state: state.read(), apis, runtime, signal });
-  const { busy, pendingCopies } = busyGuests(session);
+  const { busy, pendingCopies } = busyGuests(context);
   const now = runtime.clock.now();
   return decide({ inventory, observation, state: state.read(), now, busy, pendingCopies });
 }

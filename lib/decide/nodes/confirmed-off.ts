@@ -6,6 +6,11 @@ import { nodesToConfirmTogether } from './wrong-plug.ts';
 /** A cluster lists a failed node as online for about nine seconds (docs/dev/proxmox.md, “Node failure”). */
 export const MEMBERSHIP_LAG_MS = 10_000;
 
+/** Identifies an outage. It changes whenever the node has responded, or ProxWarden has powered it on. */
+export function outageOf({ lastSeenOnline, poweredOnAt, powerCycles }: State, place: string): string {
+  return [lastSeenOnline[place], poweredOnAt?.[place], powerCycles?.[place]?.at].join('/');
+}
+
 export interface ConfirmationStatus {
   readonly by: string;
   readonly at: number;

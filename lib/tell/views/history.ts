@@ -3,7 +3,7 @@ import { failoverCost, type FailoverCost } from '../../decide/times/cost.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { storedKind } from '../../model/cluster/guest-kind.ts';
 import { operationLabel, statusLabel, stepLabel } from '../../model/step-names.ts';
-import type { Operation } from '../../model/operation.ts';
+import type { Operation, Requester } from '../../model/operation.ts';
 import { formatDuration, formatStamp } from '../../util/units.ts';
 import { table } from '../formats/tables.ts';
 import { INTERNAL } from '../../model/internal.ts';
@@ -26,6 +26,7 @@ export interface HistoryRow extends FailoverCost {
   readonly startedAt: number;
   /** null: the operation is in progress, or was interrupted. */
   readonly endedAt: number | null;
+  readonly requestedBy?: Requester;
   readonly reason: string;
   /** Set if `sync` follows the inventory. */
   readonly revision?: Revision;
@@ -71,6 +72,7 @@ function rowOf(op: Operation): HistoryRow {
     [INTERNAL]: { statusLabel: statusLabel(op) },
     startedAt: op.createdAt,
     endedAt: op.endedAt,
+    ...(op.requestedBy === undefined ? {} : { requestedBy: op.requestedBy }),
     reason: op.reason,
     ...(op.revision === undefined ? {} : { revision: op.revision }),
     move: move?.map(({ node, vmid }) => `${node}/${vmid}`).join(' → ') ?? null,
@@ -135,11 +137,16 @@ export function historyTable(rows: readonly HistoryRow[], width: number): string
   );
 }
 
+function requesterText({ actor, reason }: Requester): string {
+  return reason === '' ? `by ${actor}` : `by ${actor}: ${reason}`;
+}
+
 /** Everything about one operation, step by step. */
 export function historyDetail(row: HistoryRow): string[] {
   const took = row.endedAt === null ? 'not finished' : `took ${formatDuration(row.endedAt - row.startedAt)}`;
   return [
     `${row.operation}  ${row.label} ${row.container}: ${statusCell(row)}, ${took}`,
+    ...(row.requestedBy === undefined ? [] : [`  requested  ${requesterText(row.requestedBy)}`]),
     `  reason     ${row.reason}`,
     ...(row.revision === undefined ? [] : [`  inventory  ${revisionText(row.revision)}`]),
     ...(row.moveText === null ? [] : [`  move       ${row.moveText}`]),

@@ -6,7 +6,7 @@
 - run failover web --confirm-off pve2
 - expect exit 4
 - run failover web --confirm-off pve1 --dry-run
-- expect exit 2
+- expect exit 4
 - run failover web --confirm-off pve1
 - expect exit 4
 - expect said /fence (device )?reports power on/

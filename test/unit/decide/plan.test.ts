@@ -103,3 +103,15 @@ test('the id changes with the request, because only that is checked again', () =
   assert.equal(new Set(ids).size, 3);
   assert.deepEqual(makePlan(inventory, [due], NOW, [request]).request, request);
 });
+
+test('an action still matches when the use of memory has changed', () => {
+  const using = (memoryUsed: number) =>
+    withAction({ takes: { memory: 512, memoryUsed, disks: {}, backups: 'nas' } });
+  assert.equal(isSameAction(using(100), using(101)), true);
+});
+
+test('planning again never renews a plan that takes a confirmation', () => {
+  const idAt = (now: number): string =>
+    makePlan(inventory, [due], now, [], { confirms: { place: 'home/pve1', outage: '1//' } }).id;
+  assert.notEqual(idAt(NOW), idAt(NOW + MINUTE));
+});

@@ -19,8 +19,8 @@ import type { PhoneRequest } from '../model/questions.ts';
 import { updateQuestions } from '../state/questions.ts';
 import { announcement, questionOf } from '../tell/messages.ts';
 import { createButtons } from './buttons.ts';
-import { outageOf } from '../decide/codes.ts';
 import { failoverNodeCommand } from '../../../decide/nodes/failover-advice.ts';
+import { outageOf } from '../../../decide/nodes/confirmed-off.ts';
 
 /**
  * After this time a process on another host counts as dead. If it is not, no harm is done: a guest has one operation at

@@ -4,6 +4,7 @@ import { parseNodeKey } from '../../../model/cluster/node-key.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../../model/state/clock-skew.ts';
 import type { State } from '../../../model/state/state.ts';
 import type { Choice, Code, Offer, PhoneRequest, Questions, ReplyTopic } from '../model/questions.ts';
+import { outageOf } from '../../../decide/nodes/confirmed-off.ts';
 
 /** A deciding button rests on the evidence in its message. */
 export const DECISION_VALID_MS = 10 * 60_000;
@@ -15,11 +16,6 @@ const MAX_POLL_INTERVAL_MS = 5 * 60_000;
 
 export function hashOf(code: string): string {
   return createHash('sha256').update(code).digest('hex');
-}
-
-/** Identifies an outage. It changes whenever the node has responded, or ProxWarden has powered it on. */
-export function outageOf({ lastSeenOnline, poweredOnAt, powerCycles }: State, place: string): string {
-  return [lastSeenOnline[place], poweredOnAt?.[place], powerCycles?.[place]?.at].join('/');
 }
 
 /** By this host's clock. If that was set back, the age is unknown. */

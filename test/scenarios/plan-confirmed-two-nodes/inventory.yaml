@@ -1,0 +1,21 @@
+cluster: home
+api: $two-nodes
+shell: { ssh: { user: root } }
+lowerVotes: after-fence
+canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
+nodes:
+  pve1:
+    fence:
+      - manual
+  pve2: $plug
+defaults: $automatic
+containers:
+  web:
+    vmid: 101
+    nodes: [pve2]
+    checks: [http: 'http://10.0.0.101/']
+
+  db:
+    vmid: 102
+    nodes: [pve1]
+    checks: [tcp: '10.0.0.102:5432']

@@ -1,0 +1,37 @@
+- default output
+- cron
+- kill pve1
+- cron
+- run failover --node pve1 --confirm-off pve1 --dry-run
+- expect exit 3
+- run failover --node pve1 --plan PLAN
+- expect exit 2
+- run failover --node pve2 --plan PLAN --confirm-off pve1
+- expect exit 2
+- revive pve1
+- cron 2
+- kill pve1
+- cron
+- run failover --node pve1 --plan PLAN --confirm-off pve1
+- expect said /pve1 has responded or was powered on/
+- run failover web
+- expect exit 4
+- expect no calls
+- run failover --node pve1 --confirm-off pve1 --dry-run
+- run failover web --plan PLAN --confirm-off pve1 --actor anna --reason smoke
+- expect said /anna confirmed that pve1 is powered off/
+- expect running web on pve2
+- run history --operation OP
+- 'expect said /by anna: smoke/'
+- run failover db --plan PLAN --confirm-off pve1
+- expect said /its confirmation has already been used/
+- revive pve1
+- cron 3
+- run failback --node pve1 --original-vmid --dry-run
+- run failover --node pve1 --plan PLAN
+- expect said /is not a failover/
+- run failback --node pve1 --plan PLAN --actor anna --reason repaired
+- expect running web on pve1
+- expect said /web is running on pve1 as CT 101/
+- run failback --node pve1 --plan PLAN
+- expect exit 4
