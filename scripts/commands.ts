@@ -190,6 +190,18 @@ export const COMMANDS: Commands = {
     describe: 'undo `install`, or with --cluster undo `init`',
     load: async () => (await import('./uninstall.ts')).uninstall,
   },
+  workflows: {
+    group: 'setup',
+    usage: 'workflows [names..]',
+    describe: 'write the workflows for GitHub, Gitea or Forgejo',
+    load: async () => (await import('./workflows.ts')).workflows,
+  },
+  ci: {
+    group: 'setup',
+    usage: 'ci <job>',
+    describe: 'run the job of a workflow; the runner calls this',
+    load: async () => (await import('./ci/main.ts')).ci,
+  },
   completion: {
     group: 'setup',
     usage: 'completion <shell>',

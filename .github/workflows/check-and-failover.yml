@@ -17,11 +17,10 @@ concurrency:
   cancel-in-progress: false
 
 env:
-  PROXWARDEN_INVENTORY: inventory
-  # Must be outside the work tree, on a persistent disk. If it is lost, guest locations are recovered from the cluster.
-  PROXWARDEN_STATE: ${{ vars.PROXWARDEN_STATE || '/var/lib/proxwarden/state' }}
-  # Path of ProxWarden: "." in its own repository, node_modules/proxwarden in a separate inventory repository
-  TOOL: .
+  # The inventory directory in this repository.
+  INVENTORY: inventory
+  # The state directory on a runner without the service; by default /var/lib/proxwarden/state.
+  STATE: ${{ vars.PROXWARDEN_STATE }}
 
 jobs:
   check-and-failover:
@@ -29,11 +28,6 @@ jobs:
     runs-on: [self-hosted, proxwarden]
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
-        with:
-          persist-credentials: false
-      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
-        with:
-          node-version: 22
-      - run: npm ci --no-audit --no-fund
-      - run: bash "$TOOL/scripts/ci/check-and-failover.sh"
+      - run: proxwarden ci check-and-failover
+        env:
+          GITHUB_TOKEN: ${{ github.token }}

@@ -1,37 +1,39 @@
-# Manual failover in two runs. The first, without `plan`, shows the plan and its ID. The second, with that ID and the
-# guest's name as confirmation, executes exactly that plan, or refuses if the cluster has changed.
+# Manual failover in two runs. The first, without `plan`, shows the plan and its ID. The second, with that ID and a
+# typed confirmation, executes exactly that plan, or refuses if the cluster has changed.
 name: failover
-run-name: failover of ${{ inputs.container }} (${{ inputs.plan && 'execute' || 'plan' }})
+run-name: failover of ${{ inputs.node || inputs.guests }} (${{ inputs.plan && 'execute' || 'plan' }})
 on:
   workflow_dispatch:
     inputs:
-      container:
-        description: Name of the guest in the inventory
-        required: true
+      node:
+        description: Failed node, to recover all of its guests
+        type: string
+      guests:
+        description: Or the names of guests, separated by spaces
         type: string
       mode:
-        description: 'planned: move a running guest without data loss; emergency: restore its last backup; plan: only show both'
-        required: true
+        description: 'emergency: restore the last backup; planned: move running guests without data loss; plan: only show both'
         type: choice
-        options: [plan, planned, emergency]
+        options: [emergency, planned, plan]
+        default: emergency
       target:
         description: Target NODE or CLUSTER/NODE; leave empty to use the order in the inventory
         type: string
       backup:
-        description: Backup to restore (volid), for emergency mode
+        description: Backup to restore (volid), for one guest in emergency mode
         type: string
       accept-data-loss:
         description: Maximum age of that backup, for example 26h
         type: string
       reason:
-        description: Reason for the failover
+        description: Reason, for the journal
         required: true
         type: string
       plan:
         description: Plan ID from the first run; leave empty to show the plan
         type: string
       confirm:
-        description: To execute the plan, repeat the guest's name
+        description: To execute the plan, type the confirmation that it shows
         type: string
 
 permissions:
@@ -41,27 +43,21 @@ permissions:
 # ensure that no guest is moved twice.
 
 env:
-  PROXWARDEN_INVENTORY: inventory
-  # Must be outside the work tree, on a persistent disk. If it is lost, guest locations are recovered from the cluster.
-  PROXWARDEN_STATE: ${{ vars.PROXWARDEN_STATE || '/var/lib/proxwarden/state' }}
-  # Path of ProxWarden: "." in its own repository, node_modules/proxwarden in a separate inventory repository
-  TOOL: .
+  # The inventory directory in this repository.
+  INVENTORY: inventory
+  # The state directory on a runner without the service; by default /var/lib/proxwarden/state.
+  STATE: ${{ vars.PROXWARDEN_STATE }}
 
 jobs:
   failover:
     runs-on: [self-hosted, proxwarden]
     timeout-minutes: 360
     steps:
-      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
-        with:
-          persist-credentials: false
-      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
-        with:
-          node-version: 22
-      - run: npm ci --no-audit --no-fund
-      - run: bash "$TOOL/scripts/ci/failover.sh"
+      - run: proxwarden ci failover
         env:
-          CONTAINER: ${{ inputs.container }}
+          GITHUB_TOKEN: ${{ github.token }}
+          NODE: ${{ inputs.node }}
+          GUESTS: ${{ inputs.guests }}
           MODE: ${{ inputs.mode }}
           TARGET: ${{ inputs.target }}
           BACKUP: ${{ inputs.backup }}

@@ -1,9 +1,10 @@
-# Summarizes how a pull request changes the protection of guests, in a comment and in the job summary. Runs on GitHub's
-# runners, with ProxWarden from the base branch. Executes nothing from the pull request, and needs no secret.
+# Validates a pull request, and comments how it changes the protection of guests. Uses ProxWarden from the base branch,
+# and executes nothing from the pull request. Its runner needs only git and Node.js, and must have no secrets.
 name: inventory
 on:
   pull_request:
-    paths: ['inventory/**', '!inventory/example/**', '!inventory/*.md', '!inventory/schema.json']
+    types: [opened, reopened, synchronize]
+    paths: ['inventory/**', '!inventory/example/**', '!inventory/*.md', '!inventory/schema.json'] # only in ProxWarden's repository
 
 permissions:
   contents: read
@@ -14,26 +15,23 @@ concurrency:
   cancel-in-progress: true
 
 env:
+  # The inventory directory in this repository.
   INVENTORY: inventory
-  # Path of ProxWarden: "." in its own repository, node_modules/proxwarden in a separate inventory repository
-  TOOL: .
 
 jobs:
   inventory:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-latest
     timeout-minutes: 10
     steps:
-      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
-        with:
-          path: after
-          fetch-depth: 2 # include the base commit
-          persist-credentials: false
-      - run: git -C after worktree add --detach "$GITHUB_WORKSPACE/before" 'HEAD^1'
-      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
-        with:
-          node-version: 22
-      - run: npm ci --no-audit --no-fund
-        working-directory: before
-      - run: bash "before/$TOOL/scripts/ci/inventory.sh" "after/$INVENTORY" 'HEAD^1'
+      - name: Check out the base branch
+        run: |
+          git init --quiet
+          git -c credential.helper= -c 'credential.helper=!echo username=job; echo "password=$GITHUB_TOKEN"; :' \
+            fetch --quiet --depth=1 "${GITHUB_SERVER_URL%/}/$GITHUB_REPOSITORY.git" "refs/heads/$GITHUB_BASE_REF"
+          git checkout --quiet --force FETCH_HEAD
+        env:
+          GITHUB_TOKEN: ${{ github.token }}
+      - run: npm ci --no-audit --no-fund # only in ProxWarden's repository
+      - run: node dist/proxwarden.js ci inventory
         env:
           GITHUB_TOKEN: ${{ github.token }}

@@ -204,7 +204,7 @@ export const FailoverAction = z.object({
 });
 export type FailoverAction = z.infer<typeof FailoverAction>;
 
-const StoredDecision = z.object({
+export const StoredDecision = z.object({
   container: z.string(),
   kind: z.enum(['none', 'wait', 'start', 'restart', 'failover', 'blocked']),
   /** The reason, in a sentence. */

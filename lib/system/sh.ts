@@ -2,6 +2,7 @@
  * Runs ProxWarden's own command lines (git, systemctl, ssh) with zx. Programs that an inventory names are started by
  * exec.ts, without a shell. By default zx needs bash and uses bash-only quoting; here any POSIX `sh` is enough.
  */
+import { createInterface } from 'node:readline';
 import { plainText } from '../util/text.ts';
 import { formatDuration } from '../util/units.ts';
 import { waitingFor } from '../util/waits.ts';
@@ -13,6 +14,8 @@ export interface ShOptions {
   /** After this time the command is killed, with all its children. */
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
+  /** Receives each line of both output streams while the command runs. */
+  readonly onLine?: ((line: string) => void) | undefined;
 }
 
 export interface CommandResult {
@@ -36,7 +39,7 @@ export type Sh = (
 ) => Promise<CommandResult>;
 
 /** Creates a `$` like that of zx. It rejects only when the signal aborts, with its reason. */
-export function sh({ env, timeoutMs, signal }: ShOptions): Sh {
+export function sh({ env, timeoutMs, signal, onLine }: ShOptions): Sh {
   return async (pieces, ...words) => {
     // Imported lazily: most runs don't need zx, which adds 30 ms to start-up.
     const { $ } = await import('zx/core');
@@ -54,6 +57,8 @@ export function sh({ env, timeoutMs, signal }: ShOptions): Sh {
       prefix: '',
       quote: shellQuote,
     })(pieces, ...words);
+    if (onLine !== undefined)
+      for (const input of [run.stdout, run.stderr]) createInterface({ input }).on('line', onLine);
     releasePipes(run.child);
     trackProcessGroup(run.pid);
     let timedOut = false;

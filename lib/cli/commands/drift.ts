@@ -36,7 +36,7 @@ export async function runDrift(args: DriftArgs, invocation: Invocation): Promise
   const assessments = assess(inventory, observation, store.read());
   const moved = displacedGuests(assessments, observation)
     .filter(({ container }) => !busy.has(container) && (only?.has(container) ?? true))
-    .map((guest) => ({ ...guest, written: args.write && write(inventory, guest) }));
+    .map((guest) => ({ ...guest, written: args.write && writeHomeNode(inventory, guest) }));
   if (args.json) io.out(toJson(moved));
   else {
     for (const move of moved) {
@@ -55,7 +55,10 @@ export async function runDrift(args: DriftArgs, invocation: Invocation): Promise
  * Writes the guest's home node into the inventory, and returns whether that was possible. A home in another cluster
  * would belong in that cluster's entry.
  */
-function write(inventory: Inventory, { container, at }: DisplacedGuest): boolean {
+export function writeHomeNode(
+  inventory: Inventory,
+  { container, at }: Pick<DisplacedGuest, 'container' | 'at'>,
+): boolean {
   const entry = inventory.guests[container];
   if (entry === undefined || entry.cluster !== at.cluster) return false;
   const text = withHomeNode(readFileSync(entry.file, 'utf8'), container, at.node);

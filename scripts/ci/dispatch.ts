@@ -1,0 +1,173 @@
+/**
+ * A failover or failback in two runs of a workflow. The first shows a plan. The second, with its ID and a typed
+ * confirmation, executes exactly that plan or refuses.
+ */
+import { isActionable } from '../../lib/cli/move/move.ts';
+import { EXIT, InputError, type ExitCode } from '../../lib/util/errors.ts';
+import { dryRun } from './dry-run.ts';
+import { codeBlock, report, setOutput, summarize, type Job } from './job.ts';
+import { privilegedProgram, type Program } from './program.ts';
+
+/** A name must not be taken for a flag. */
+const NAME = /^[A-Za-z0-9][\w./-]*$/;
+
+interface Request {
+  readonly command: 'failover' | 'failback';
+  readonly guests: readonly string[];
+  /** Like `plan`, empty if it was not entered. */
+  readonly node: string;
+  readonly plan: string;
+  /** The node that the operator has confirmed to be off. */
+  readonly off: string | undefined;
+}
+
+/** The conditions under which the inputs are refused, each with its message. */
+type Problems = readonly (readonly [boolean, string])[];
+
+export async function failover(job: Job): Promise<ExitCode> {
+  const { variable } = job;
+  const mode = variable('MODE');
+  const backup = [
+    ...flag('backup', variable('BACKUP')),
+    ...flag('accept-data-loss', variable('ACCEPT_DATA_LOSS')),
+  ];
+  const request = readRequest(job, 'failover', [
+    [!['plan', 'planned', 'emergency'].includes(mode), 'the mode must be plan, planned or emergency'],
+    [
+      mode === 'plan' && variable('PLAN') !== '',
+      'mode "plan" only shows plans, so select the mode of the plan to execute',
+    ],
+    [
+      mode === 'planned' && variable('PLAN') === '' && backup.length > 0,
+      'a planned move uses a new backup, so leave backup and accept-data-loss empty',
+    ],
+    [mode === 'planned' && variable('NODE') !== '', 'a planned move takes guests, not a node'],
+  ]);
+  const proxwarden = await privilegedProgram(job);
+  // Mode planned promises no data loss, so it must not execute an emergency plan.
+  if (request.plan !== '') return execute(job, proxwarden, request, mode === 'planned' ? ['--planned'] : []);
+
+  const show = (name: string, flags: readonly string[]): Promise<ExitCode> =>
+    showPlan(job, proxwarden, request, { mode: name, flags: [...flag('to', variable('TARGET')), ...flags] });
+  if (mode === 'planned') return show(mode, ['--planned']);
+  const planned = mode === 'plan' && request.node === '' ? await show('planned', ['--planned']) : null;
+  const emergency = await show('emergency', backup);
+  return planned === EXIT.ok ? planned : emergency;
+}
+
+export async function failback(job: Job): Promise<ExitCode> {
+  const mode = job.variable('MODE');
+  const request = readRequest(job, 'failback', [
+    [!['original-vmid', 'keep-original'].includes(mode), 'the mode must be original-vmid or keep-original'],
+  ]);
+  const proxwarden = await privilegedProgram(job);
+  if (request.plan !== '') return execute(job, proxwarden, request, []);
+  const flags = [`--${mode}`, ...flag('accept-loss', job.variable('ACCEPT_LOSS'))];
+  return showPlan(job, proxwarden, request, { mode, flags });
+}
+
+/** Reads the inputs that both workflows have. Throws one InputError with all problems. */
+function readRequest({ variable }: Job, command: Request['command'], more: Problems): Request {
+  // Workflow files of earlier releases set CONTAINER.
+  const guests = namesIn(variable('GUESTS') || variable('CONTAINER'));
+  const [node, plan] = [variable('NODE'), variable('PLAN')];
+  const confirmation = namesIn(variable('CONFIRM')).join(' ');
+  const off = command === 'failover' ? /^(\S+) is off$/.exec(confirmation)?.[1] : undefined;
+  const all: Problems = [
+    [(guests.length === 0) === (node === ''), 'enter either a node or guests'],
+    [!guests.every((name) => NAME.test(name)), 'invalid guest name'],
+    [node !== '' && !NAME.test(node), 'invalid node name'],
+    [!/^[0-9a-f]*$/.test(plan), 'invalid plan ID'],
+    [
+      plan !== '' && off === undefined && confirmation !== (node || guests.join(' ')),
+      'enter the confirmation that the plan shows in the confirm field',
+    ],
+    ...more,
+  ];
+  const problems = all.filter(([applies]) => applies).map(([, message]) => message);
+  if (problems.length > 0) throw new InputError(`nothing was done: ${problems.join('; ')}`);
+  return { command, guests, node, plan, off };
+}
+
+async function showPlan(
+  job: Job,
+  proxwarden: Program,
+  request: Request,
+  { mode, flags }: { readonly mode: string; readonly flags: readonly string[] },
+): Promise<ExitCode> {
+  const { command, node } = request;
+  const words = [...commandOf(request), ...flags];
+  const unconfirmed = await dryRun(proxwarden, words);
+  const failed = unconfirmed.decisions.flatMap(({ gates }) => gates.filter(({ ok }) => !ok));
+  const [place] = mode === 'emergency' ? failed.flatMap(({ confirms }) => confirms ?? []) : [];
+  const { code, plan, decisions, text } =
+    place === undefined ? unconfirmed : await dryRun(proxwarden, [...words, ...flag('confirm-off', place)]);
+  report(job, `### Plan of a ${command} (${mode})\n\n${codeBlock(`${requesterText(job)}\n\n${text}`)}`);
+  if (plan === undefined) return code;
+
+  setOutput(job, mode, plan);
+  const off = place?.endsWith(`/${node}`) === true ? node : place;
+  if (off !== undefined)
+    report(
+      job,
+      `**Nothing proves that ${off} is powered off.** If it is only disconnected, its guests still run, and a failover causes split-brain. If in doubt, pull its power cord.`,
+    );
+  const selection =
+    node ||
+    decisions
+      .filter(isActionable)
+      .map(({ container }) => container)
+      .join(' ');
+  const inputs = {
+    [node === '' ? 'guests' : 'node']: selection,
+    mode,
+    plan,
+    confirm: off === undefined ? selection : `${off} is off`,
+  };
+  const list = Object.entries(inputs).map(([name, value]) => `${name} \`${value}\``);
+  report(job, `To execute this plan, run the workflow again within 30 minutes with ${list.join(', ')}.`);
+  return EXIT.ok;
+}
+
+async function execute(
+  job: Job,
+  proxwarden: Program,
+  request: Request,
+  flags: readonly string[],
+): Promise<ExitCode> {
+  report(job, `### Execution of plan ${request.plan}\n\n${codeBlock(requesterText(job))}`);
+  const { code, text } = await proxwarden(
+    [
+      ...commandOf(request),
+      ...flag('plan', request.plan),
+      ...flag('confirm-off', request.off),
+      ...flag('actor', actorOf(job)),
+      ...flag('reason', job.variable('REASON')),
+      ...flags,
+    ],
+    { live: true },
+  );
+  summarize(job, codeBlock(text));
+  return code;
+}
+
+function commandOf({ command, guests, node }: Request): string[] {
+  return [command, ...guests, ...flag('node', node)];
+}
+
+/** For a repeated job, the user who repeated it. */
+function actorOf({ variable }: Job): string {
+  return variable('GITHUB_TRIGGERING_ACTOR') || variable('GITHUB_ACTOR');
+}
+
+function requesterText(job: Job): string {
+  return `requested by ${actorOf(job)}\nreason: ${job.variable('REASON')}`;
+}
+
+function namesIn(text: string): string[] {
+  return text.split(/[\s,]+/).filter((name) => name !== '');
+}
+
+function flag(name: string, value = ''): string[] {
+  return value === '' ? [] : [`--${name}=${value}`];
+}

@@ -1,0 +1,170 @@
+/** Comments, issues and pull requests, through the part of the API that GitHub, Gitea and Forgejo share. */
+import { request } from 'undici';
+import * as z from 'zod';
+import { withDeadline } from '../../lib/util/clock.ts';
+import { FailedError, messageOf } from '../../lib/util/errors.ts';
+import { redact } from '../../lib/util/redact.ts';
+import { Branch, type Job } from './job.ts';
+
+const TIMEOUT_MS = 30_000;
+const MAX_PAGES = 50;
+const MAX_BODY_LENGTH = 65_000;
+/** The user of a job's token on Gitea and Forgejo, which have no user type. */
+const ACTIONS_USER_ID = -2;
+
+const Comment = z.object({
+  id: z.number(),
+  body: z.string().nullish(),
+  user: z.object({ id: z.number(), type: z.string().optional() }).nullish(),
+});
+type Comment = z.infer<typeof Comment>;
+const Issue = Comment.extend({ number: z.number(), pull_request: z.object({}).nullish() });
+const Pull = Comment.extend({ number: z.number(), head: Branch });
+
+/** A text that a job keeps up to date. `key` identifies it, and is also the branch of a pull request. */
+interface Post {
+  readonly key: string;
+  readonly title?: string;
+  readonly text: string;
+}
+
+class StatusError extends FailedError {
+  readonly status: number;
+  constructor(status: number, what: string) {
+    super(`the forge returned status ${status} for ${what}`, {
+      hint: "check the forge and the permissions of the job's token, then run the job again",
+    });
+    this.status = status;
+  }
+}
+
+export async function postComment(job: Job, pull: number, post: Post): Promise<void> {
+  const body = bodyOf(post);
+  const old = await find(job, `/issues/${pull}/comments`, Comment, (one) => isOwn(one, post.key));
+  if (old === undefined) await send(job, 'POST', `/issues/${pull}/comments`, { body });
+  else if (old.body !== body) await send(job, 'PATCH', `/issues/comments/${old.id}`, { body });
+}
+
+export async function postIssue(job: Job, post: Post): Promise<void> {
+  const body = bodyOf(post);
+  const old = await openIssue(job, post.key);
+  if (old === undefined) await send(job, 'POST', '/issues', { title: post.title, body });
+  else if (old.body !== body) await send(job, 'PATCH', `/issues/${old.number}`, { body });
+}
+
+/** Posts an issue instead if the repository's settings do not allow jobs to open pull requests. */
+export async function postPullRequest(job: Job, post: Post): Promise<void> {
+  const body = bodyOf(post);
+  const old = await openPull(job, post.key);
+  if (old !== undefined) {
+    if (old.body !== body) await send(job, 'PATCH', `/pulls/${old.number}`, { body });
+    return;
+  }
+  const { value } = await get(job, '', z.object({ default_branch: z.string() }));
+  try {
+    await send(job, 'POST', '/pulls', {
+      title: post.title,
+      body,
+      base: value.default_branch,
+      head: post.key,
+    });
+  } catch (error) {
+    if (!(error instanceof StatusError) || ![403, 422].includes(error.status)) throw error;
+    job.io.out('the repository does not allow jobs to open pull requests; opening an issue instead');
+    await postIssue(job, post);
+  }
+}
+
+/** Closes the pull request and the issue with that key. */
+export async function settle(job: Job, key: string): Promise<void> {
+  for (const open of [await openPull(job, key), await openIssue(job, key)])
+    if (open !== undefined) await send(job, 'PATCH', `/issues/${open.number}`, { state: 'closed' });
+}
+
+export function isOwnBranch(job: Job, { repo }: z.infer<typeof Branch>): boolean {
+  return repo?.full_name === job.variable('GITHUB_REPOSITORY');
+}
+
+function bodyOf({ key, text }: Post): string {
+  return redact(`<!-- ${key} -->\n${text}`).slice(0, MAX_BODY_LENGTH).trimEnd();
+}
+
+function isOwn({ body, user }: Comment, key: string): boolean {
+  return (
+    body?.startsWith(`<!-- ${key} -->`) === true && (user?.type === 'Bot' || user?.id === ACTIONS_USER_ID)
+  );
+}
+
+/** Gitea ignores the API's `head` filter. */
+function openPull(job: Job, branch: string): Promise<z.infer<typeof Pull> | undefined> {
+  return find(job, '/pulls', Pull, ({ head }) => head.ref === branch && isOwnBranch(job, head));
+}
+
+function openIssue(job: Job, key: string): Promise<z.infer<typeof Issue> | undefined> {
+  return find(job, '/issues', Issue, (one) => one.pull_request == null && isOwn(one, key));
+}
+
+/** The first match in a list. Each forge limits the page size differently, so only the Link header shows the end. */
+async function find<T>(
+  job: Job,
+  path: string,
+  item: z.ZodType<T>,
+  matches: (one: T) => boolean,
+): Promise<T | undefined> {
+  for (let page = 1; page <= MAX_PAGES; page += 1) {
+    const { value, hasNext } = await get(
+      job,
+      `${path}?state=open&per_page=100&limit=50&page=${page}`,
+      z.array(item),
+    );
+    const found = value.find(matches);
+    if (found !== undefined || !hasNext) return found;
+  }
+  throw new FailedError(`the forge's list ${path} has more than ${MAX_PAGES} pages`);
+}
+
+async function get<T>(
+  job: Job,
+  path: string,
+  schema: z.ZodType<T>,
+): Promise<{ readonly value: T; readonly hasNext: boolean }> {
+  const { json, hasNext } = await send(job, 'GET', path);
+  const parsed = schema.safeParse(json);
+  if (!parsed.success)
+    throw new FailedError(`the forge's response to GET ${path} has an unknown format`, {
+      cause: parsed.error,
+    });
+  return { value: parsed.data, hasNext };
+}
+
+async function send(
+  { variable, runtime, signal }: Job,
+  method: 'GET' | 'POST' | 'PATCH',
+  path: string,
+  json?: object,
+): Promise<{ readonly json: unknown; readonly hasNext: boolean }> {
+  const url = `${variable('GITHUB_API_URL')}/repos/${variable('GITHUB_REPOSITORY')}${path}`;
+  try {
+    return await withDeadline(runtime.clock, TIMEOUT_MS, signal, async (deadline) => {
+      const { statusCode, headers, body } = await request(url, {
+        method,
+        dispatcher: await runtime.httpDispatcher(),
+        signal: deadline,
+        headers: {
+          accept: 'application/json',
+          authorization: `Bearer ${variable('GITHUB_TOKEN')}`,
+          'content-type': 'application/json',
+          'user-agent': 'proxwarden',
+        },
+        body: json === undefined ? null : JSON.stringify(json),
+      });
+      if (statusCode < 300)
+        return { json: await body.json(), hasNext: String(headers['link']).includes('rel="next"') };
+      await body.dump();
+      throw new StatusError(statusCode, `${method} ${url}`);
+    });
+  } catch (error) {
+    if (error instanceof StatusError || signal.aborted) throw error;
+    throw new FailedError(`${method} ${url} failed: ${messageOf(error)}`, { cause: error });
+  }
+}

@@ -1,0 +1,91 @@
+/** Runs ProxWarden's own commands for a job, and selects their inventory and state. */
+import { accessSync, constants } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { SYSTEM_DIRS } from '../../lib/cli/directories.ts';
+import { stateLocation } from '../../lib/state/directory/location.ts';
+import { installedDirs } from '../../lib/system/service-paths.ts';
+import { sh } from '../../lib/system/sh.ts';
+import { errnoOf, EXIT, InputError, type ExitCode } from '../../lib/util/errors.ts';
+import type { Job } from './job.ts';
+import { checkOut } from './repository.ts';
+
+/** The longest timeout of a workflow. */
+const TIMEOUT_MS = 6 * 3_600_000;
+
+type Directories = typeof SYSTEM_DIRS;
+
+export interface Result {
+  readonly code: ExitCode;
+  readonly stdout: string;
+  readonly stderr: string;
+  /** Both streams, without workflow commands. */
+  readonly text: string;
+}
+
+/** With `live`, progress and annotations go to the job's log while the command runs. */
+export type Program = (words: readonly string[], options?: { readonly live: boolean }) => Promise<Result>;
+
+export function programFor(job: Job, { inventory, state }: Directories): Program {
+  const { io, signal } = job;
+  return async (words, { live } = { live: false }) => {
+    const $ = sh({
+      env: {
+        ...job.env,
+        GITHUB_ACTIONS: String(live),
+        PROXWARDEN_INVENTORY: inventory,
+        PROXWARDEN_STATE: state,
+      },
+      timeoutMs: TIMEOUT_MS,
+      signal,
+      // The command has already escaped untrusted text.
+      onLine: live ? (io.workflow ?? ((line) => io.err(line))) : undefined,
+    });
+    const { exitCode, stdout, stderr } = await $`${process.execPath} ${process.argv[1] ?? ''} ${words}`;
+    const code = Object.values(EXIT).find((known) => known === exitCode) ?? EXIT.failed;
+    const text = (stderr + stdout).replaceAll(/^::.*\n/gm, '').replaceAll(`${inventory}/`, '');
+    return { code, stdout, stderr, text };
+  };
+}
+
+/** The program for jobs that reach the cluster. It never gets the inventory of an unmerged branch. */
+export async function privilegedProgram(job: Job): Promise<Program> {
+  const [ref, branch] = [job.variable('GITHUB_REF'), job.event.repository?.default_branch];
+  if (branch !== undefined && ref !== branch && ref !== `refs/heads/${branch}`)
+    throw new InputError(`nothing was done, because this job runs on ${ref} and not on the default branch`, {
+      hint: `run the workflow on ${branch}`,
+    });
+  const dirs = await directoriesOf(job);
+  if (`${stateLocation(dirs.state).dir}/`.startsWith(`${job.cwd}/`))
+    throw new InputError(
+      `the state directory ${dirs.state} is in the work tree, which the runner may delete`,
+      {
+        hint: 'set PROXWARDEN_STATE to a directory outside it',
+      },
+    );
+  assertWritable(dirs.state);
+  return programFor(job, dirs);
+}
+
+/** Explicit directories come first, then the service's. Without either, the default branch is fetched. */
+async function directoriesOf(job: Job): Promise<Directories> {
+  const { variable, cwd } = job;
+  const service = installedDirs();
+  const inventory =
+    variable('PROXWARDEN_INVENTORY') ||
+    // Not in the scratch directory, since an operation may run its hooks after the job has ended.
+    (service?.inventory ?? join(await checkOut(job, join(cwd, 'repository')), job.inventory));
+  const state = variable('PROXWARDEN_STATE') || (service?.state ?? variable('STATE')) || SYSTEM_DIRS.state;
+  return { inventory: resolve(cwd, inventory), state: resolve(cwd, state) };
+}
+
+function assertWritable(state: string): void {
+  try {
+    accessSync(state, constants.W_OK);
+  } catch (error) {
+    // The command creates a missing directory, and explains the other errors.
+    if (errnoOf(error) === 'EACCES')
+      throw new InputError(`the runner's account cannot use the state in ${state}`, {
+        hint: "run the runner as the user of ProxWarden's service; see docs/workflows.md",
+      });
+  }
+}

@@ -1,0 +1,27 @@
+import { defineCommand } from '../lib/cli/command.ts';
+import { commonFlags, dryRunFlag } from '../lib/cli/arguments/options.ts';
+import { runWorkflows, WORKFLOWS } from '../lib/features/setup/cli/workflows.ts';
+
+export const workflows = defineCommand({
+  flags: (y) =>
+    dryRunFlag(commonFlags(y))
+      .positional('names', {
+        type: 'string',
+        array: true,
+        default: [] as string[],
+        describe: `any of ${WORKFLOWS.join(', ')} (default: all but the last, which the service replaces)`,
+      })
+      .option('review-runner', {
+        type: 'string',
+        requiresArg: true,
+        describe: 'the label of the runner without secrets that validates pull requests',
+        default: 'ubuntu-latest',
+      })
+      .option('force', { type: 'boolean', default: false, describe: 'replace workflow files that differ' })
+      .example('$0 workflows', 'write the workflows into the git repository of the inventory')
+      .example(
+        '$0 workflows failover failback --inventory .',
+        'write only these two, into the current repository',
+      ),
+  run: (args, invocation) => runWorkflows(args, invocation),
+});
