@@ -70,6 +70,9 @@ async function build(work: string): Promise<string> {
   // The package contains the program and the files that its lab copies.
   await $`mv ${unpacked}/dist ${unpacked}/package.json ${lib}`;
   await $`cp -r ${unpacked}/inventory/example ${lib}/inventory`;
+  // `proxwarden workflows` copies these.
+  await $`mkdir ${lib}/.github`;
+  await $`mv ${unpacked}/.github/workflows ${lib}/.github`;
   await $`ln -s ../lib/proxwarden/dist/proxwarden.js ${root}/usr/bin/proxwarden`;
   const proxwarden = async (...args: string[]): Promise<string> =>
     (await $`${process.execPath} ${lib}/dist/proxwarden.js ${args}`).stdout;
@@ -77,7 +80,7 @@ async function build(work: string): Promise<string> {
   const version = (await proxwarden('--version')).trim().replaceAll('-', '~');
 
   // The other files are documents. Their links to each other work as in the repository.
-  await $`mv ${lib}/dist/THIRD-PARTY-LICENSES.txt ${unpacked}`;
+  await $`cp ${lib}/dist/THIRD-PARTY-LICENSES.txt ${unpacked}`;
   writeFileSync(
     join(unpacked, 'copyright'),
     `${readFileSync(join(unpacked, 'LICENSE'), 'utf8')}\n${COPYRIGHT}\n`,

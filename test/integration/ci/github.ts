@@ -27,6 +27,8 @@ export interface FakeGitHub {
   /** The method and path of each writing request. */
   readonly writes: string[];
   pullsAllowed: boolean;
+  /** Requests that match fail with status 500. */
+  failing: RegExp | null;
 }
 
 export async function fakeGitHub(t: TestContext, token: string): Promise<FakeGitHub> {
@@ -43,25 +45,27 @@ export async function fakeGitHub(t: TestContext, token: string): Promise<FakeGit
       if (request.headers.authorization !== `Bearer ${token}`) return say(401, {});
       const method = request.method ?? '';
       if (method !== 'GET') writes.push(`${method} ${path}`);
+      if (github.failing?.test(`${method} ${path}`) === true) return say(500, {});
       const asked = Asked.parse(text === '' ? {} : JSON.parse(text));
       const shown = (one: Thing) => ({
         ...one,
         id: one.number,
-        user: { type: 'Bot' },
+        user: { id: 41, type: 'Bot' },
+        head: { ref: one.head, repo: { full_name: 'me/inventory' } },
         ...(one.kind === 'pull' ? { pull_request: {} } : {}),
       });
       const kind = path.endsWith('/comments') ? 'comment' : path === '/pulls' ? 'pull' : 'issue';
       if (path === '') return say(200, { default_branch: 'main' });
       if (method === 'GET') {
-        const head = new URLSearchParams(query).get('head');
         const open = things.filter(
-          (one) => one.state === 'open' && (head === null || head === `me:${one.head}`),
+          (one) => one.state === 'open' && (kind === 'issue' ? one.kind !== 'comment' : one.kind === kind),
         );
+        // One item per page, so that every list with two needs paging.
+        const page = Number(new URLSearchParams(query).get('page'));
+        if (page < open.length) response.setHeader('link', `<${path}?page=${page + 1}>; rel="next"`);
         return say(
           200,
-          open
-            .filter((one) => (kind === 'issue' ? one.kind !== 'comment' : one.kind === kind))
-            .map((one) => shown(one)),
+          open.slice(page - 1, page).map((one) => shown(one)),
         );
       }
       if (method === 'POST') {
@@ -89,6 +93,7 @@ export async function fakeGitHub(t: TestContext, token: string): Promise<FakeGit
     things,
     writes,
     pullsAllowed: true,
+    failing: null,
   };
   return github;
 }

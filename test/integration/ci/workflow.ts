@@ -24,13 +24,15 @@ export const Workflow = z.looseObject({
   jobs: z.record(z.string(), Job),
 });
 
-export function readWorkflow(name: string): z.infer<typeof Workflow> {
-  return Workflow.parse(parse(readFileSync(join('.github', 'workflows', `${name}.yml`), 'utf8')));
+export function readWorkflow(name: string, dir = join('.github', 'workflows')): z.infer<typeof Workflow> {
+  return Workflow.parse(parse(readFileSync(join(dir, `${name}.yml`), 'utf8')));
 }
 
 export interface Situation {
   /** A temporary directory. The job's work tree is inside. */
   readonly folder: string;
+  /** The directory of the workflow files; by default the shipped ones. */
+  readonly workflows?: string;
   /** `inputs.container` and the like. */
   readonly contexts: Readonly<Record<string, string>>;
   readonly event: unknown;
@@ -50,7 +52,7 @@ export interface JobRan {
 
 /** Runs the workflow's only job, to its end or to the first step that fails. */
 export async function runWorkflow(name: string, situation: Situation): Promise<JobRan> {
-  const workflow = readWorkflow(name);
+  const workflow = readWorkflow(name, situation.workflows);
   const [job] = Object.values(workflow.jobs);
   assert.ok(job !== undefined);
   const tree = mkdtempSync(join(situation.folder, 'tree-'));

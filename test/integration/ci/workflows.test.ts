@@ -1,6 +1,7 @@
 /**
  * Runs the workflows as GitHub would, for an inventory in a separate repository with ProxWarden as an installed
- * package. The steps run against the lab, a bare repository and a fake GitHub API on loopback.
+ * package. The steps run against the lab, a bare repository and a fake GitHub API on loopback. 2a219fd0/ has the files
+ * that users have copied from that release. For a runner beside the service, see test/programs/forge.test.ts.
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -17,6 +18,7 @@ import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { createLinter } from 'actionlint';
 import { openInside } from '../../e2e/in-process.ts';
+import { assertRefused, proxwarden } from '../../e2e/stage.ts';
 import { tokenSecret } from '../../secrets.ts';
 import { fakeGitHub } from './github.ts';
 import { readWorkflow, runWorkflow, type JobRan, type Situation } from './workflow.ts';
@@ -31,6 +33,7 @@ test('the workflows are valid, pinned by SHA, and have only the permissions that
     'check-and-failover',
     'ci',
     'drift',
+    'failback',
     'failover',
     'inventory',
     'release',
@@ -44,7 +47,14 @@ test('the workflows are valid, pinned by SHA, and have only the permissions that
     assert.deepEqual(found, []);
     for (const [, use] of text.matchAll(/uses: (.*)/g))
       assert.match(use ?? '', /^[\w-]+\/[\w-]+@[0-9a-f]{40} # v\d+\.\d+\.\d+$/);
-    assert.doesNotMatch(text, /secrets\.|pull_request_target/);
+    assert.doesNotMatch(text, /secrets\.\w/);
+    if (name !== 'audit') assert.doesNotMatch(text, /pull_request_target/);
+    // A job that reaches the cluster runs the installed program and nothing else.
+    if (text.includes('self-hosted'))
+      assert.deepEqual(
+        readWorkflow(name).jobs[name]?.steps.map(({ run }) => run),
+        [`proxwarden ci ${name}`],
+      );
     const { permissions } = readWorkflow(name);
     const writes = Object.keys(permissions).filter((key) => permissions[key] === 'write');
     const needed: Record<string, string[]> = {
@@ -70,7 +80,7 @@ const git = (cwd: string, ...words: string[]): string =>
 
 test('the workflows run in a separate inventory repository, with the installed package', async (t) => {
   const stage = await openInside(t, { speed: 20 });
-  const [bare, work] = [join(stage.folder, 'bare.git'), join(stage.folder, 'work')];
+  const [bare, work] = [join(stage.folder, 'me', 'inventory.git'), join(stage.folder, 'work')];
   const state = join(stage.folder, 'ci-state');
   const token = tokenSecret();
   const github = await fakeGitHub(t, token);
@@ -109,6 +119,7 @@ test('the workflows run in a separate inventory repository, with the installed p
   const job = async (name: string, more: Partial<Situation> = {}, ref = 'main'): Promise<JobRan> => {
     const ran = await runWorkflow(name, {
       folder: stage.folder,
+      workflows: more.workflows ?? 'test/integration/ci/2a219fd0',
       event: {},
       contexts: { 'github.token': token, 'vars.PROXWARDEN_STATE': state, ...more.contexts },
       env: { TOOL: 'node_modules/proxwarden', GITHUB_API_URL: github.url, ...more.env },
@@ -159,7 +170,7 @@ test('the workflows run in a separate inventory repository, with the installed p
     assert.equal(first.code, 0, says(first));
     assert.match(first.summary, /3 lose protection/);
     assert.deepEqual(github.writes.splice(0), ['POST /issues/7/comments']);
-    assert.ok(github.things[0]?.body.endsWith(first.summary));
+    assert.ok(github.things[0]?.body.endsWith(first.summary.trimEnd()));
   });
 
   await t.test(
@@ -202,13 +213,12 @@ test('the workflows run in a separate inventory repository, with the installed p
     assert.equal(ran.code, 2, says(ran));
     assert.match(ran.summary, /not valid/);
     assert.deepEqual([existsSync(trace), github.writes], [false, []]);
-    // The pull request is annotated. Elsewhere the file name is between two markers, so the runner cannot read it as
-    // a command.
+    // The pull request is annotated. Elsewhere the file name is escaped, so the runner cannot read it as a command.
     assert.match(
       ran.log,
       /^::error file=inventory\/%3A%3Aerror%3A%3Ax\.yaml,line=2,col=\d+,title=proxwarden validate::/m,
     );
-    assert.match(ran.log, /^::stop-commands::([0-9a-f]{32})$[\s\S]*::error::x[\s\S]*^::\1::$/m);
+    assert.doesNotMatch(ran.log, /^\s*::error::x/m);
     assert.match(ran.log, /cannot comment on a pull request from a fork/);
   });
 
@@ -246,7 +256,7 @@ test('the workflows run in a separate inventory repository, with the installed p
       assert.match(shown.summary, /restore it on pve3 as CT 1000103/);
       assert.ok(shown.summary.includes(`mode \`planned\`, plan \`${id}\`, confirm \`db\``));
       for (const [wrong, why] of [
-        [{ confirm: 'dns' }, /enter the guest's name/],
+        [{ confirm: 'dns' }, /enter the confirmation/],
         [{ mode: 'plan', confirm: 'db' }, /only shows/],
         [{ plan: '', backup: 'nas:backup/older.tar.zst' }, /a planned move uses a new backup/],
         [{ plan: emergency, confirm: 'db' }, /is not a planned move/],
@@ -298,6 +308,13 @@ test('the workflows run in a separate inventory repository, with the installed p
       assert.equal(same, branch, 'an unchanged branch must not be pushed again');
 
       git(work, 'push', '--quiet', 'origin', 'origin/proxwarden/drift:main');
+      github.failing = /GET \/pulls/;
+      assert.deepEqual(
+        [(await job('drift')).code, github.writes],
+        [1, []],
+        'a failure to close must post nothing',
+      );
+      github.failing = null;
       const merged = await job('drift');
       assert.equal(merged.code, 0, says(merged));
       const issue = github.things.find(({ kind }) => kind === 'issue');
@@ -307,4 +324,64 @@ test('the workflows run in a separate inventory repository, with the installed p
       );
     },
   );
+
+  const bin = join(work, 'node_modules', '.bin');
+  const written = (name: string, more: Partial<Situation> = {}): Promise<JobRan> =>
+    job(name, {
+      ...more,
+      workflows: join(work, FOLDER),
+      env: {
+        PATH: `${bin}:${process.env['PATH']}`,
+        GITHUB_SERVER_URL: stage.folder,
+        GITHUB_BASE_REF: 'main',
+      },
+    });
+
+  await t.test('`workflows` writes the files once, and replaces edited ones only with --force', async () => {
+    const write = (...words: string[]) =>
+      proxwarden(['workflows', ...words], { cwd: work, bin: join(bin, 'proxwarden') });
+    git(work, 'checkout', '--quiet', '-B', 'main', 'origin/main');
+    assertRefused(await write('deploy'), 2, /unknown workflow deploy/);
+    assertRefused(await write('--inventory', stage.dir), 2, /not a directory in a git repository/);
+    assert.equal((await write('--dry-run')).code, 3);
+    assert.equal(existsSync(join(work, FOLDER)), false);
+    cpSync('test/integration/ci/2a219fd0', join(work, FOLDER), { recursive: true });
+    assertRefused(await write(), 4, /another version of/);
+    assert.match((await write('--force')).stdout, /wrote .github\/workflows\/failback.yml/);
+    assert.deepEqual(JSON.parse((await write('--json')).stdout), { repository: work, files: [] });
+    git(work, 'add', '-A');
+    git(work, 'commit', '--quiet', '-m', 'The workflows');
+    git(work, 'push', '--quiet', 'origin', 'main');
+  });
+
+  await t.test(
+    'inventory: compares the merge with its base, and refuses a link as the inventory',
+    async () => {
+      const event = { pull_request: { number: 9, head: { repo: null }, base: { ref: 'main' } } };
+      const review = (): Promise<JobRan> => {
+        git(work, 'add', '-A');
+        git(work, 'commit', '--quiet', '-m', 'A change');
+        git(work, 'push', '--quiet', '--force', 'origin', 'HEAD:refs/pull/9/head');
+        git(work, 'checkout', '--quiet', '--detach', 'main');
+        return written('inventory', { event });
+      };
+      // This branch lacks the new home node of db.
+      git(work, 'checkout', '--quiet', '--detach', 'main~2');
+      edit((text) => text.replace('auto: true', 'auto: false'))();
+      const ran = await review();
+      assert.match(ran.summary, /3 lose protection/, says(ran));
+      assert.doesNotMatch(ran.summary, /pve3/);
+      git(work, 'rm', '--quiet', '-r', 'inventory');
+      symlinkSync(stage.dir, join(work, 'inventory'));
+      assert.match((await review()).summary, /inventory is a symbolic link/);
+    },
+  );
+
+  await t.test('failover: without a service, plans for several guests with the default branch', async () => {
+    const ran = await written('failover', {
+      contexts: { 'inputs.guests': 'dns, web', 'inputs.mode': 'planned' },
+    });
+    assert.equal(ran.code, 0, says(ran));
+    assert.match(ran.summary, /guests `dns web`, mode `planned`, plan `\w+`, confirm `dns web`/);
+  });
 });

@@ -1,0 +1,99 @@
+/**
+ * Stands in for Gitea's runner, which is built on act. It registers with Gitea, fetches a job with its workflow, event
+ * and token, runs it with act in host mode, and reports the result.
+ */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import * as z from 'zod';
+import { jsonOf, REPOSITORY, SERVER, type Gitea } from './gitea.ts';
+import { as, eventually } from './host.ts';
+
+const Task = z.object({
+  id: z.string(),
+  workflowPayload: z.string(),
+  vars: z.record(z.string(), z.string()).default({}),
+  context: z.object({
+    actor: z.string(),
+    api_url: z.string(),
+    server_url: z.string(),
+    event: z.unknown(),
+    event_name: z.string(),
+    ref: z.string(),
+    sha: z.string(),
+    token: z.string(),
+  }),
+});
+
+export interface JobResult {
+  readonly ok: boolean;
+  readonly log: string;
+}
+
+/** Returns a function that waits for the runner's next job and runs it as `user`. */
+export async function registerRunner(
+  gitea: Gitea,
+  user: string,
+  labels: readonly string[],
+): Promise<() => Promise<JobResult>> {
+  const { token } = z
+    .object({ token: z.string() })
+    .parse(await gitea.api('POST', '/actions/runners/registration-token'));
+  const { runner } = z
+    .object({ runner: z.object({ uuid: z.string(), token: z.string() }) })
+    .parse(await call('Register', { name: user, token, labels }));
+  const identity = { 'x-runner-uuid': runner.uuid, 'x-runner-token': runner.token };
+  return async () => {
+    const task = await eventually(`${user} gets a job`, async () => {
+      return z.object({ task: Task.optional() }).parse(await call('FetchTask', {}, identity)).task ?? false;
+    });
+    const ran = await act(task, user, labels);
+    const result = ran.ok ? 'RESULT_SUCCESS' : 'RESULT_FAILURE';
+    await call('UpdateTask', { state: { id: task.id, result, stoppedAt: new Date() } }, identity);
+    return ran;
+  };
+}
+
+async function call(method: string, json: object, headers: Record<string, string> = {}): Promise<unknown> {
+  return jsonOf(
+    await fetch(`${SERVER}/api/actions/runner.v1.RunnerService/${method}`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json', ...headers },
+      body: JSON.stringify(json),
+    }),
+  );
+}
+
+async function act(
+  { id, workflowPayload, context, vars }: z.infer<typeof Task>,
+  user: string,
+  labels: readonly string[],
+): Promise<JobResult> {
+  const [workflow, event] = [`/srv/job-${id}.yml`, `/srv/job-${id}.json`];
+  writeFileSync(workflow, Buffer.from(workflowPayload, 'base64'));
+  writeFileSync(event, JSON.stringify(context.event));
+  const env = {
+    GITHUB_SERVER_URL: context.server_url,
+    GITHUB_API_URL: context.api_url,
+    GITHUB_REPOSITORY: REPOSITORY,
+    GITHUB_REF: context.ref,
+    SHA_REF: context.sha,
+  };
+  const flags = [
+    ...labels.map((label) => `--platform=${label}=-self-hosted`),
+    ...Object.entries(env).map(([name, value]) => `--env=${name}=${value}`),
+    ...Object.entries(vars).map(([name, value]) => `--var=${name}=${value}`),
+    // By default act checks for updates, looks for Docker, and serves a cache on the machine's address.
+    '--no-cache-server',
+    '--container-daemon-socket=-',
+  ];
+  const $ = as(user, {
+    ACT_DISABLE_VERSION_CHECK: '1',
+    DOCKER_HOST: 'unix:///srv/no-docker',
+    GITHUB_TOKEN: context.token,
+  });
+  const { ok, stdall: log } =
+    await $`act ${context.event_name} -W ${workflow} -e ${event} -a ${context.actor} -s GITHUB_TOKEN ${flags}`.nothrow();
+  assert.match(log, /Job (succeeded|failed)/, `the job did not run:\n${log}`);
+  if (process.env['SHOW'] !== undefined) console.log(log);
+  return { ok, log };
+}

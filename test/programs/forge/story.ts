@@ -1,0 +1,208 @@
+/** Follows docs/workflows.md from an empty repository, with the inventory that `init` writes. SHOW=1 prints the jobs. */
+import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
+import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import * as z from 'zod';
+import { loadInventory } from '../../../lib/inventory/load.ts';
+import { containers, network } from '../../e2e/init-stage.ts';
+import { openStage } from '../../e2e/stage.ts';
+import { password } from '../../secrets.ts';
+import { REPOSITORY, SERVER, startGitea } from './gitea.ts';
+import { as, eventually } from './host.ts';
+import { registerRunner, type JobResult } from './runner.ts';
+
+const CLONE = '/etc/proxwarden/inventory';
+/** The owner's working copy. */
+const WORK = '/srv/root/work';
+const REMOTE = `${SERVER}/${REPOSITORY}.git`;
+const $ = as('root');
+
+function chapter(title: string): void {
+  console.log(`${Math.round(process.uptime())} s: ${title}`);
+}
+
+function assertJob({ ok, log }: JobResult, expected: boolean, pattern: RegExp): void {
+  assert.equal(ok, expected, log);
+  assert.match(log, pattern);
+}
+
+chapter('a cluster, a forge and an installed program');
+mkdirSync('/srv/root');
+process.env['TMPDIR'] = '/srv/root';
+for (const user of ['gitea', 'review', 'proxwarden'])
+  await $`useradd --system --user-group -m -d /srv/${user} ${user}`;
+for (const dir of ['dist', '.github/workflows']) cpSync(dir, join('/srv/program', dir), { recursive: true });
+symlinkSync('/srv/program/dist/proxwarden.js', '/usr/local/sbin/proxwarden');
+writeFileSync('/usr/local/sbin/logger', '#!/bin/sh\ncat >>"/srv/$LOGNAME/cron.log"\n', { mode: 0o755 });
+const gitea = await startGitea();
+const rootPassword = password('root');
+const at = network();
+// Like everything else here, the lab ends with the namespaces.
+const stage = await openStage(
+  { after: () => undefined },
+  {
+    speed: 20,
+    world: (example) => ({
+      ...example,
+      nodes: example.nodes.map((node, index) => ({ ...node, ip: at(200 + index) })),
+      containers: containers(at)
+        .slice(0, 2)
+        .map((guest) => ({ ...guest, node: 'pve1' })),
+      backups: (example.backups ?? []).filter(({ vmid }) => vmid <= 102),
+      tokens: [],
+      pools: [],
+      users: [{ id: 'root@pam', password: rootPassword, privileges: { '/': ['*'] } }],
+    }),
+  },
+);
+const runningOn = (node: string): number => stage.lab.running().filter((copy) => copy.node === node).length;
+
+chapter('init, workflows and install --sync');
+writeFileSync(
+  '/srv/root/.gitconfig',
+  '[user]\nname = Owner\nemail = owner@example.invalid\n[init]\ndefaultBranch = main\n',
+);
+writeFileSync('/srv/root/password', rootPassword, { mode: 0o600 });
+writeFileSync('/srv/root/credentials', `${SERVER.replace('//', `//owner:${gitea.token}@`)}\n`, {
+  mode: 0o600,
+});
+const clone = ['clone', '-c', 'credential.helper=store --file /srv/root/credentials', REMOTE];
+await $`git ${clone} ${CLONE}`;
+const endpoints = [6, 16, 26].map((offset) => `https://127.0.0.1:${stage.portBase + offset}`);
+const pin = new X509Certificate(readFileSync(join(stage.dir, '.lab', 'ca.pem'))).fingerprint256;
+await $`proxwarden init --endpoint ${endpoints} --fingerprint ${pin} --password-file password --yes`;
+await $`proxwarden workflows`;
+await $`git -C ${CLONE} add -A`;
+await $`git -C ${CLONE} commit -m 'Add the inventory'`;
+await $`git -C ${CLONE} push -u origin main`;
+await $`cron`;
+// This waits for the service's first poll.
+const installed = $`proxwarden install --sync`;
+const review = await registerRunner(gitea, 'review', ['ubuntu-latest']);
+const privileged = await registerRunner(gitea, 'proxwarden', ['self-hosted', 'proxwarden']);
+await gitea.api('POST', '/actions/variables/PROXWARDEN', { value: 'on' });
+await gitea.api('POST', '/branch_protections', {
+  rule_name: 'main',
+  enable_status_check: true,
+  status_check_contexts: ['inventory / *'],
+});
+await $`git ${clone} ${WORK}`;
+
+async function commit(from: string | RegExp, to: string): Promise<void> {
+  const file = join(WORK, 'home.yaml');
+  writeFileSync(file, readFileSync(file, 'utf8').replace(from, to));
+  await $`git -C ${WORK} commit -am 'Change the inventory'`;
+}
+async function propose(head: string): Promise<void> {
+  await $`git -C ${WORK} push origin HEAD:refs/heads/${head}`;
+  await gitea.api('POST', '/pulls', { title: head, head, base: 'main' });
+}
+async function commentsOn(pull: number): Promise<string[]> {
+  const comments = z
+    .array(z.object({ body: z.string() }))
+    .parse(await gitea.api('GET', `/issues/${pull}/comments`));
+  return comments.map(({ body }) => body);
+}
+const merge = (pull: number): Promise<Response> =>
+  gitea.send('POST', `/pulls/${pull}/merge`, { Do: 'merge' });
+
+chapter('a good pull request is reviewed as a whole, and merged');
+await commit(/^( +)vmid: 101.*/m, '$&\n$1priority: 7');
+await commit(/^( +)vmid: 102.*/m, '$&\n$1priority: 8');
+await propose('good');
+assertJob(await review(), true, /Protection changes/);
+await installed;
+assertJob(await privileged(), true, /ci audit/);
+const [changes = '', audit = ''] = await commentsOn(1);
+for (const priority of [/priority.*7/, /priority.*8/]) assert.match(changes, priority);
+assert.match(audit, /^<!-- proxwarden-audit -->/);
+const { digest } = loadInventory(WORK, { env: {} });
+await eventually('the pull request is merged', async () => (await merge(1)).ok);
+const mergedAt = Date.now();
+const activeAt = eventually('the service polls with the merged inventory', () =>
+  Promise.resolve(
+    readFileSync('/var/lib/proxwarden/state/observation.json', 'utf8').includes(digest) && Date.now(),
+  ),
+);
+
+chapter('a bad pull request is rejected');
+await commit('vmid: 101', 'vmid: -1');
+await propose('bad');
+assertJob(await review(), false, /The inventory is not valid/);
+assertJob(await privileged(), false, /The audit failed/);
+assert.match(await (await merge(2)).text(), /status checks/);
+
+chapter('the comment is updated, and shows warnings');
+await commit('vmid: -1', 'vmid: 101');
+await commit(/(fingerprint|ca): [^\s}]+/, 'insecure: true');
+await $`git -C ${WORK} push origin HEAD:bad`;
+assertJob(await review(), true, /Protection changes/);
+assertJob(await privileged(), true, /ci audit/);
+const updated = await commentsOn(2);
+assert.equal(updated.length, 2);
+assert.match(updated[0] ?? '', /warning: .*the certificate is not verified/);
+
+async function dispatch(
+  name: string,
+  inputs: object,
+  { ref = 'main', runner = privileged } = {},
+): Promise<JobResult> {
+  await gitea.api('POST', `/actions/workflows/${name}.yml/dispatches`, { ref, inputs });
+  return runner();
+}
+/** The inputs that a plan asks for. */
+function inputsOf({ log }: JobResult): Record<string, string> {
+  const line = /To execute this plan.*/.exec(log)?.[0] ?? assert.fail(log);
+  return Object.fromEntries(
+    [...line.matchAll(/(\w+) `(.*?)`/g)].map(([, name = '', value = '']) => [name, value]),
+  );
+}
+
+chapter('a dispatch needs the default branch and the account of the service');
+const request = { node: 'pve1', reason: 'the power supply has failed' };
+assertJob(await dispatch('failover', request, { ref: 'bad' }), false, /not on the default branch/);
+const runner = await registerRunner(gitea, 'review', ['self-hosted', 'proxwarden']);
+assertJob(await dispatch('failover', request, { runner }), false, /account cannot use the state/);
+
+const delayMs = (await activeAt) - mergedAt;
+chapter(`the merge was active after ${Math.round(delayMs / 1000)} s`);
+assert.ok(delayMs < 120_000);
+
+chapter('a dispatch recovers a failed node');
+await stage.nodeDies('pve1');
+const confirmed = { ...request, ...inputsOf(await dispatch('failover', request)) };
+assertJob(await dispatch('failover', { ...confirmed, confirm: 'pve1' }), false, /requires the confirmation/);
+assert.deepEqual(stage.running(), []);
+assertJob(await dispatch('failover', confirmed), true, /owner confirmed that pve1 is powered off/);
+assert.deepEqual(stage.running(), ['db', 'web.example.org']);
+assertJob(await dispatch('failover', confirmed), false, /already been used/);
+const history = z
+  .array(z.object({ kind: z.string(), requestedBy: z.unknown().optional() }))
+  .parse(await $`proxwarden history --json`.json());
+const requester = { actor: 'owner', reason: request.reason };
+assert.deepEqual(
+  history.filter(({ kind }) => kind === 'failover').map(({ requestedBy }) => requestedBy),
+  [requester, requester],
+);
+
+chapter('drift opens its own pull request, and closes only that after the failback');
+const Pull = z.object({ title: z.string(), state: z.string() });
+assertJob(await dispatch('drift', {}), true, /its home node is pve1/);
+assert.match(await (await gitea.send('GET', '/pulls/3.diff')).text(), /^\+ +home: pve[23]$/m);
+assert.equal((await $`git -C ${CLONE} status --porcelain`).stdout, '');
+await stage.nodeReturns('pve1');
+await as('proxwarden')`proxwarden reconcile`.nothrow();
+const back = { guests: 'web, db', reason: 'repaired' };
+assertJob(
+  await dispatch('failback', { ...back, ...inputsOf(await dispatch('failback', back)) }),
+  true,
+  /web is running on pve1 as CT 101/,
+);
+assert.equal(runningOn('pve1'), 2);
+for (let run = 0; run < 2; run += 1) assertJob(await dispatch('drift', {}), true, /no drift/);
+assert.deepEqual(Pull.parse(await gitea.api('GET', '/pulls/2')), { title: 'bad', state: 'open' });
+assert.equal(Pull.parse(await gitea.api('GET', '/pulls/3')).state, 'closed');
+assert.deepEqual(stage.lab.violations, []);
+chapter('done');
+process.exit(0);
