@@ -1,6 +1,6 @@
 /** Locates the inventory and state directories. */
 import { existsSync, readdirSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { installedDirs } from '../system/service-paths.ts';
 import type { Invocation } from './command.ts';
 import { findLabDir } from './lab-directory.ts';
@@ -69,10 +69,4 @@ export function hasInventory(folder: string): boolean {
     // It does not exist, or `sudo -u proxwarden` was run in a home directory that only its owner can enter.
     return false;
   }
-}
-
-/** The git work tree that a file or directory is in. */
-export function repositoryOf(path: string): string | null {
-  if (existsSync(join(path, '.git'))) return path;
-  return dirname(path) === path ? null : repositoryOf(dirname(path));
 }

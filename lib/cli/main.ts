@@ -1,4 +1,6 @@
 /** Runs the command line: finds the command, loads only that one, and turns errors into one line and an exit code. */
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import yargs from 'yargs';
 import {
   OtherInstanceError,
@@ -26,7 +28,6 @@ import { closestMatch, InventoryError } from '../inventory/problems.ts';
 import type { Inventory } from '../model/inventory/inventory.ts';
 import { openInventory } from './session.ts';
 import { delegateToOwner } from './as-owner.ts';
-import { repositoryOf } from './directories.ts';
 
 /** The bundler fills this in; sources that Node runs directly have none. */
 declare const PROXWARDEN_VERSION: string | undefined;
@@ -269,4 +270,11 @@ function reportError(
   );
   if (debug && error instanceof Error) printErr(io, error.stack ?? '');
   return EXIT.failed;
+}
+
+/** The git work tree that a file is in. */
+function repositoryOf(file: string): string | null {
+  const parent = dirname(file);
+  if (existsSync(join(parent, '.git'))) return parent;
+  return parent === file ? null : repositoryOf(parent);
 }

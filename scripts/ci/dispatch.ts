@@ -148,6 +148,7 @@ async function execute(
     { live: true },
   );
   summarize(job, codeBlock(text));
+  if (code === EXIT.blocked) report(job, 'For a new plan, run the workflow again with an empty plan field.');
   return code;
 }
 

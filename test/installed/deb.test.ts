@@ -42,6 +42,10 @@ test(
       assert.equal(statSync(join(root, 'DEBIAN', script)).mode & 0o777, 0o755);
       run('sh', '-n', join(root, 'DEBIAN', script));
     }
+    const clone = join(folder, 'clone');
+    run('git', 'init', '--quiet', clone);
+    run(join(root, 'usr/bin/proxwarden'), 'workflows', '--inventory', clone);
+    assert.equal(run('node', join(clone, '.github/proxwarden/proxwarden.js'), '--version'), version);
     const doc = join(root, 'usr/share/doc/proxwarden');
     for (const page of [
       'README.md',

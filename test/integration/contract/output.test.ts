@@ -16,8 +16,11 @@ import { repository } from '../sync/repository.ts';
 
 const KEYS = join('test', 'integration', 'contract', 'output', 'keys.txt');
 
-/** `demo` has no `--json`, and `completion` prints its script with it, too. */
-const WITHOUT_JSON = new Set(['demo', 'completion']);
+/**
+ * `demo` and `ci` have no `--json`, and `completion` prints its script with it, too. `workflows` copies the built
+ * program, so integration/ci checks its JSON.
+ */
+const WITHOUT_JSON = new Set(['demo', 'ci', 'workflows', 'completion']);
 
 /** Together they show the optional keys, too. */
 const SCENARIOS = [

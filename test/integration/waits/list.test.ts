@@ -164,6 +164,9 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/features/setup/cli/init/connect/local-node.ts': ofRoot,
   'lib/features/setup/cli/init/enable-auto.ts': regular,
   'lib/features/setup/cli/init/connect/trust.ts': regular,
+  'lib/features/setup/cli/workflows.ts': regular,
+  'scripts/ci/job.ts': regular,
+  'scripts/ci/forge.ts': deadline('30 s for each request', 'integration/ci/workflows.test.ts'),
   'lib/features/doctor/cli/trial-week.ts': regular,
   'lib/util/clock.ts': {
     limit: 'is the limit',

@@ -10,7 +10,6 @@ import { as, eventually } from './host.ts';
 
 const Task = z.object({
   id: z.string(),
-  workflowPayload: z.string(),
   vars: z.record(z.string(), z.string()).default({}),
   context: z.object({
     actor: z.string(),
@@ -20,6 +19,7 @@ const Task = z.object({
     event_name: z.string(),
     ref: z.string(),
     sha: z.string(),
+    workflow: z.string(),
     token: z.string(),
   }),
 });
@@ -44,9 +44,11 @@ export async function registerRunner(
   const identity = { 'x-runner-uuid': runner.uuid, 'x-runner-token': runner.token };
   return async () => {
     const task = await eventually(`${user} gets a job`, async () => {
-      return z.object({ task: Task.optional() }).parse(await call('FetchTask', {}, identity)).task ?? false;
+      const next = z.object({ task: Task.optional() }).parse(await call('FetchTask', {}, identity)).task;
+      // The hourly job would arrive at any point of the story.
+      return next !== undefined && next.context.event_name !== 'schedule' && next;
     });
-    const ran = await act(task, user, labels);
+    const ran = await act(gitea, task, user, labels);
     const result = ran.ok ? 'RESULT_SUCCESS' : 'RESULT_FAILURE';
     await call('UpdateTask', { state: { id: task.id, result, stoppedAt: new Date() } }, identity);
     return ran;
@@ -64,12 +66,15 @@ async function call(method: string, json: object, headers: Record<string, string
 }
 
 async function act(
-  { id, workflowPayload, context, vars }: z.infer<typeof Task>,
+  gitea: Gitea,
+  { id, context, vars }: z.infer<typeof Task>,
   user: string,
   labels: readonly string[],
 ): Promise<JobResult> {
   const [workflow, event] = [`/srv/job-${id}.yml`, `/srv/job-${id}.json`];
-  writeFileSync(workflow, Buffer.from(workflowPayload, 'base64'));
+  // The task has a rewritten workflow, whose quoted numbers only Gitea's fork of act accepts.
+  const file = await gitea.send('GET', `/raw/.github/workflows/${context.workflow}?ref=${context.sha}`);
+  writeFileSync(workflow, await file.text());
   writeFileSync(event, JSON.stringify(context.event));
   const env = {
     GITHUB_SERVER_URL: context.server_url,

@@ -59,22 +59,21 @@ const stage = await openStage(
 const runningOn = (node: string): number => stage.lab.running().filter((copy) => copy.node === node).length;
 
 chapter('init, workflows and install --sync');
-writeFileSync(
-  '/srv/root/.gitconfig',
-  '[user]\nname = Owner\nemail = owner@example.invalid\n[init]\ndefaultBranch = main\n',
-);
+writeFileSync('/srv/root/.gitconfig', '[user]\nname = Owner\nemail = owner@example.invalid\n');
 writeFileSync('/srv/root/password', rootPassword, { mode: 0o600 });
 writeFileSync('/srv/root/credentials', `${SERVER.replace('//', `//owner:${gitea.token}@`)}\n`, {
   mode: 0o600,
 });
-const clone = ['clone', '-c', 'credential.helper=store --file /srv/root/credentials', REMOTE];
-await $`git ${clone} ${CLONE}`;
+await $`git config --system credential.helper 'store --file /srv/root/credentials'`;
 const endpoints = [6, 16, 26].map((offset) => `https://127.0.0.1:${stage.portBase + offset}`);
 const pin = new X509Certificate(readFileSync(join(stage.dir, '.lab', 'ca.pem'))).fingerprint256;
 await $`proxwarden init --endpoint ${endpoints} --fingerprint ${pin} --password-file password --yes`;
+await $`chown -R root: ${CLONE}`;
+await $`git -C ${CLONE} init -b main`;
 await $`proxwarden workflows`;
 await $`git -C ${CLONE} add -A`;
 await $`git -C ${CLONE} commit -m 'Add the inventory'`;
+await $`git -C ${CLONE} remote add origin ${REMOTE}`;
 await $`git -C ${CLONE} push -u origin main`;
 await $`cron`;
 // This waits for the service's first poll.
@@ -87,7 +86,7 @@ await gitea.api('POST', '/branch_protections', {
   enable_status_check: true,
   status_check_contexts: ['inventory / *'],
 });
-await $`git ${clone} ${WORK}`;
+await $`git clone ${REMOTE} ${WORK}`;
 
 async function commit(from: string | RegExp, to: string): Promise<void> {
   const file = join(WORK, 'home.yaml');

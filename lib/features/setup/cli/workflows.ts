@@ -1,10 +1,11 @@
 /** `proxwarden workflows`: writes the shipped workflows into the git repository of the inventory. */
-import { existsSync, lchownSync, mkdirSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, realpathSync, statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import type { Invocation } from '../../../cli/command.ts';
-import { inventoryDir, repositoryOf, type CommonArgs } from '../../../cli/directories.ts';
+import { inventoryDir, type CommonArgs } from '../../../cli/directories.ts';
 import { writeOutputFile } from '../../../cli/terminal/output-file.ts';
 import { printOut } from '../../../cli/terminal/print.ts';
+import { findClone } from '../../../inventory/read/clone.ts';
 import { toJson } from '../../../tell/formats/json.ts';
 import {
   BlockedError,
@@ -42,16 +43,20 @@ interface RepositoryFile {
 }
 
 export function runWorkflows(args: WorkflowsArgs, invocation: Invocation): Promise<ExitCode> {
-  const { io } = invocation;
+  const { io, runAs, words = [], runtime, signal } = invocation;
   const unknown = args.names.filter((name) => !WORKFLOWS.includes(name));
   if (unknown.length > 0)
     throw new InputError(`unknown workflow ${listed(unknown)} (workflows: ${WORKFLOWS.join(', ')})`);
   const dir = inventoryDir(args, invocation);
-  const root = existsSync(dir) ? repositoryOf(realpathSync(dir)) : null;
+  const root = existsSync(dir) ? findClone(realpathSync(dir)) : null;
   if (root === null)
     throw new InputError(`${dir} is not a directory in a git repository`, {
       hint: 'specify the inventory directory of a clone with --inventory DIR; see docs/workflows.md',
     });
+  // `sync` runs as the clone's owner, who could not update root's files.
+  const owner = statSync(join(root, '.git'));
+  if (runAs !== undefined && owner.uid !== 0)
+    return runAs(owner, words, { ...runtime.env, PROXWARDEN_INVENTORY: dir }, signal);
   const paths = writeFiles(root, relative(root, realpathSync(dir)) || '.', args);
   if (args.json) io.out(toJson({ repository: root, files: paths }));
   else if (paths.length === 0) printOut(io, `the workflows in ${root} are up to date`);
@@ -111,8 +116,4 @@ function shippedFiles(target: string, inventory: string, args: WorkflowsArgs): R
 function writeInto(root: string, { path, text }: RepositoryFile): void {
   mkdirSync(dirname(join(root, path)), { recursive: true });
   writeOutputFile(join(root, path), text, 'run the command as the owner of the clone');
-  if (process.getuid?.() !== 0) return;
-  // `sync` runs as the clone's owner, who could not update root's files.
-  const { uid, gid } = statSync(root);
-  for (let part = path; part !== '.'; part = dirname(part)) lchownSync(join(root, part), uid, gid);
 }
