@@ -46,6 +46,10 @@ function noteFailure(error: NodeJS.ErrnoException | null | undefined): void {
 // An output error never interrupts the command.
 for (const stream of [process.stdout, process.stderr]) stream.on('error', noteFailure);
 
+// The runners of Gitea and Forgejo give a job a terminal, but it only fills a log.
+if (process.env['GITHUB_ACTIONS'] === 'true')
+  for (const stream of [process.stdout, process.stderr]) stream.isTTY = false;
+
 /**
  * Prepares text for a stream. A terminal gets colors, and ASCII if it lacks UTF-8 support. A file or a pipe gets the
  * text unchanged.

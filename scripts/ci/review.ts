@@ -36,7 +36,9 @@ export async function audit(job: Job): Promise<ExitCode> {
   const proxwarden = await privilegedProgram(job);
   const { number, version } = await proposalOf(job);
   const audited = await proxwarden(['audit', '--with', version, '--markdown']);
-  const text = hasCompared(audited) ? audited.stdout : `### The audit failed\n\n${codeBlock(audited.text)}`;
+  const text = hasCompared(audited)
+    ? audited.stdout
+    : `### The audit failed\n\n${codeBlock(audited.text.replaceAll(`${version}/`, ''))}`;
   report(job, text);
   await postComment(job, number, { key: 'proxwarden-audit', text });
   return hasCompared(audited) ? EXIT.ok : audited.code;

@@ -99,6 +99,7 @@ async function act(
   const { ok, stdall: log } =
     await $`act ${context.event_name} -W ${workflow} -e ${event} -a ${context.actor} -s GITHUB_TOKEN ${flags}`.nothrow();
   assert.match(log, /Job (succeeded|failed)/, `the job did not run:\n${log}`);
+  assert.ok(!log.includes('\u001b'), `the log has escape sequences:\n${log}`);
   if (process.env['SHOW'] !== undefined) console.log(log);
   return { ok, log };
 }

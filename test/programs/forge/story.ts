@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { parseDocument } from 'yaml';
 import * as z from 'zod';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { containers, network } from '../../e2e/init-stage.ts';
@@ -88,9 +89,11 @@ await gitea.api('POST', '/branch_protections', {
 });
 await $`git clone ${REMOTE} ${WORK}`;
 
-async function commit(from: string | RegExp, to: string): Promise<void> {
+async function commit(key: string, value: unknown): Promise<void> {
   const file = join(WORK, 'home.yaml');
-  writeFileSync(file, readFileSync(file, 'utf8').replace(from, to));
+  const document = parseDocument(readFileSync(file, 'utf8'));
+  document.setIn(key.split('.'), value);
+  writeFileSync(file, String(document));
   await $`git -C ${WORK} commit -am 'Change the inventory'`;
 }
 async function propose(head: string): Promise<void> {
@@ -107,8 +110,8 @@ const merge = (pull: number): Promise<Response> =>
   gitea.send('POST', `/pulls/${pull}/merge`, { Do: 'merge' });
 
 chapter('a good pull request is reviewed as a whole, and merged');
-await commit(/^( +)vmid: 101.*/m, '$&\n$1priority: 7');
-await commit(/^( +)vmid: 102.*/m, '$&\n$1priority: 8');
+await commit('guests.web.priority', 7);
+await commit('guests.db.priority', 8);
 await propose('good');
 assertJob(await review(), true, /Protection changes/);
 await installed;
@@ -126,15 +129,15 @@ const activeAt = eventually('the service polls with the merged inventory', () =>
 );
 
 chapter('a bad pull request is rejected');
-await commit('vmid: 101', 'vmid: -1');
+await commit('guests.web.vmid', -1);
 await propose('bad');
 assertJob(await review(), false, /The inventory is not valid/);
 assertJob(await privileged(), false, /The audit failed/);
 assert.match(await (await merge(2)).text(), /status checks/);
 
 chapter('the comment is updated, and shows warnings');
-await commit('vmid: -1', 'vmid: 101');
-await commit(/(fingerprint|ca): [^\s}]+/, 'insecure: true');
+await commit('guests.web.vmid', 101);
+await commit('api.tls', { insecure: true });
 await $`git -C ${WORK} push origin HEAD:bad`;
 assertJob(await review(), true, /Protection changes/);
 assertJob(await privileged(), true, /ci audit/);
