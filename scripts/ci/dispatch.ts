@@ -118,8 +118,9 @@ async function showPlan(
       .filter(isActionable)
       .map(({ container }) => container)
       .join(' ');
+  const guestsInput = job.variable('CONTAINER') === '' ? 'guests' : 'container';
   const inputs = {
-    [node === '' ? 'guests' : 'node']: selection,
+    [node === '' ? guestsInput : 'node']: selection,
     mode,
     plan,
     confirm: off === undefined ? selection : `${off} is off`,

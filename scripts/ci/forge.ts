@@ -5,6 +5,7 @@ import { withDeadline } from '../../lib/util/clock.ts';
 import { FailedError, messageOf } from '../../lib/util/errors.ts';
 import { redact } from '../../lib/util/redact.ts';
 import { Branch, type Job } from './job.ts';
+import { repositoryUrl } from './repository.ts';
 
 const TIMEOUT_MS = 30_000;
 const MAX_PAGES = 50;
@@ -52,7 +53,7 @@ export async function postIssue(job: Job, post: Post): Promise<void> {
   else if (old.body !== body) await send(job, 'PATCH', `/issues/${old.number}`, { body });
 }
 
-/** Posts an issue instead if the repository's settings do not allow jobs to open pull requests. */
+/** Posts an issue instead if jobs may not open pull requests: by a setting on GitHub, and on Gitea 1.25 with 404. */
 export async function postPullRequest(job: Job, post: Post): Promise<void> {
   const body = bodyOf(post);
   const old = await openPull(job, post.key);
@@ -69,9 +70,10 @@ export async function postPullRequest(job: Job, post: Post): Promise<void> {
       head: post.key,
     });
   } catch (error) {
-    if (!(error instanceof StatusError) || ![403, 422].includes(error.status)) throw error;
+    if (!(error instanceof StatusError) || ![403, 404, 422].includes(error.status)) throw error;
     job.io.out('the repository does not allow jobs to open pull requests; opening an issue instead');
-    await postIssue(job, post);
+    const link = `${repositoryUrl(job)}/compare/${value.default_branch}...${post.key}`;
+    await postIssue(job, { ...post, text: `${post.text}\n\n[Open the pull request](${link})` });
   }
 }
 

@@ -28,12 +28,15 @@ export async function git(job: Job, dir: string, ...words: string[]): Promise<st
   return stdout.trim();
 }
 
+export function repositoryUrl({ variable }: Job): string {
+  return `${variable('GITHUB_SERVER_URL').replace(/\/$/, '')}/${variable('GITHUB_REPOSITORY')}`;
+}
+
 /** Checks out a ref in `dir`, which it returns. The forge's HEAD is its default branch. */
 export async function checkOut(job: Job, dir: string, ref = 'HEAD'): Promise<string> {
-  const server = job.variable('GITHUB_SERVER_URL').replace(/\/$/, '');
   mkdirSync(dir, { recursive: true });
   await git(job, dir, 'init', '--quiet');
-  await git(job, dir, 'config', 'remote.origin.url', `${server}/${job.variable('GITHUB_REPOSITORY')}.git`);
+  await git(job, dir, 'config', 'remote.origin.url', `${repositoryUrl(job)}.git`);
   await git(job, dir, 'fetch', '--quiet', 'origin', ref);
   await git(job, dir, 'checkout', '--quiet', '--force', 'FETCH_HEAD');
   return dir;

@@ -188,10 +188,23 @@ assert.deepEqual(
   [requester, requester],
 );
 
-chapter('drift opens its own pull request, and closes only that after the failback');
-const Pull = z.object({ title: z.string(), state: z.string() });
+// Otherwise the next pull request would queue an audit before the dispatches.
+await gitea.api('PUT', '/actions/workflows/audit.yml/disable');
+
+chapter('drift proposes the new home nodes, and closes only that after the failback');
 assertJob(await dispatch('drift', {}), true, /its home node is pve1/);
-assert.match(await (await gitea.send('GET', '/pulls/3.diff')).text(), /^\+ +home: pve[23]$/m);
+assert.match(
+  await (await gitea.send('GET', '/raw/home.yaml?ref=proxwarden/drift')).text(),
+  /^ +home: pve[23]$/m,
+);
+// Gitea 1.25 lets a job open only an issue, whose link the owner follows.
+await gitea.send('POST', '/pulls', { title: 'drift', head: 'proxwarden/drift', base: 'main' });
+const openTitles = async (): Promise<string[]> =>
+  z
+    .array(z.object({ title: z.string() }))
+    .parse(await gitea.api('GET', '/issues?state=open'))
+    .map(({ title }) => title);
+assert.ok((await openTitles()).includes('Guests are not on their home nodes'));
 assert.equal((await $`git -C ${CLONE} status --porcelain`).stdout, '');
 await stage.nodeReturns('pve1');
 await as('proxwarden')`proxwarden reconcile`.nothrow();
@@ -203,8 +216,7 @@ assertJob(
 );
 assert.equal(runningOn('pve1'), 2);
 for (let run = 0; run < 2; run += 1) assertJob(await dispatch('drift', {}), true, /no drift/);
-assert.deepEqual(Pull.parse(await gitea.api('GET', '/pulls/2')), { title: 'bad', state: 'open' });
-assert.equal(Pull.parse(await gitea.api('GET', '/pulls/3')).state, 'closed');
+assert.deepEqual(await openTitles(), ['bad']);
 assert.deepEqual(stage.lab.violations, []);
 chapter('done');
 process.exit(0);
