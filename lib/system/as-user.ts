@@ -3,10 +3,11 @@
  * user. setpriv (util-linux) starts it, since the `uid` option of `spawn` drops the supplementary groups.
  */
 import { spawn } from 'node:child_process';
-import { realpathSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import type { Runtime } from '../model/runtime.ts';
 import { EXIT, FailedError, InputError, type ExitCode } from '../util/errors.ts';
 import { sh } from './sh.ts';
+import { SERVICE_DIRS, SERVICE_FILES } from './service-paths.ts';
 
 export interface User {
   readonly uid: number;
@@ -43,7 +44,8 @@ export async function runSelfAs(
   env: Runtime['env'],
   signal: AbortSignal,
 ): Promise<ExitCode> {
-  const [setpriv, ...flags] = await asUser(user);
+  const [setpriv, ...ids] = await asUser(user);
+  const flags = [...(await pingFlags(setpriv)), ...ids];
   const program = realpathSync(process.argv[1] ?? '');
   const { exitCode, failure } = await $`${setpriv} ${flags} test -r ${program}`;
   if (exitCode === 1)
@@ -58,14 +60,35 @@ export async function runSelfAs(
     env: { SUDO_USER: 'root', ...env },
   });
   signal.addEventListener('abort', () => child.kill(FORWARDED_STOP));
+  // At a prompt, Ctrl-Z suspends only the child, while the shell waits for this process.
+  const followSuspension = (): void => {
+    if (isSuspended(child.pid)) process.kill(process.pid, 'SIGTSTP');
+  };
+  process.on('SIGCHLD', followSuspension);
   const end = await new Promise<number | string | null>((resolve) => {
     child.once('error', ({ message }) => resolve(message));
     child.once('exit', (code, killedBy) => resolve(code ?? killedBy));
   });
+  process.off('SIGCHLD', followSuspension);
   const code = Object.values(EXIT).find((known) => known === end);
   if (code !== undefined) return code;
   signal.throwIfAborted();
   throw new FailedError(`the command ended unexpectedly (${end ?? '?'})`, {
     hint: 'run `proxwarden status`; the next run resumes any operation that had started',
   });
+}
+
+/**
+ * Passes on CAP_NET_RAW as the systemd unit does, since Debian's ping may need it. Cron does not, and `doctor` must see
+ * what the service sees. In a container, root may lack the capability.
+ */
+async function pingFlags(setpriv: string): Promise<string[]> {
+  if (existsSync(`${SERVICE_DIRS.cron}/${SERVICE_FILES.cron[0]}`)) return [];
+  const flags = ['--inh-caps=+net_raw', '--ambient-caps=+net_raw'];
+  return (await $`${setpriv} ${flags} true`).exitCode === 0 ? flags : [];
+}
+
+function isSuspended(pid: number | undefined): boolean {
+  const status = `/proc/${String(pid)}/status`;
+  return existsSync(status) && /^State:\s+T/m.test(readFileSync(status, 'utf8'));
 }

@@ -1,5 +1,4 @@
 /** Prompts on a terminal, with or without echo. Ctrl-C or the end of input aborts a prompt. */
-import { ReadStream } from 'node:tty';
 import { createInterface, type Interface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
 import { FailedError, InterruptedError } from '../../util/errors.ts';
@@ -47,14 +46,8 @@ export function terminalPrompter(
     // `terminal`: the input is read key by key, so that the terminal itself echoes nothing.
     const releaseTerminal = reserveTerminal();
     const readline = createInterface({ input, output: mutableOutput, terminal: true, historySize: 0 });
-    // On Ctrl-Z readline would suspend only this process, while the shell may be waiting for its parent (as-owner.ts).
-    readline.on('SIGTSTP', () => {
-      if (!(input instanceof ReadStream)) return;
-      input.setRawMode(false);
-      process.kill(0, 'SIGTSTP');
-      input.setRawMode(true);
-      readline.prompt(true);
-    });
+    // After Ctrl-Z and `fg`, readline pauses its input.
+    readline.on('SIGCONT', () => readline.resume());
     try {
       const answer = rejectOnClose(readline, signal, interrupted);
       const pendingAnswer = readline.question(`${text} `, { signal });
