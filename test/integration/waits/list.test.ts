@@ -181,7 +181,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/features/setup/install/service-runs.ts': {
     limit: '90 s',
     stop: 'the sleep’s signal',
-    tests: ['installed/deb.test.ts'],
+    tests: ['installed/debian.test.ts'],
   },
   'lib/system/detach.ts': {
     limit: 'the start of a process',
