@@ -8,7 +8,7 @@ export const check = defineCommand({
       .option('count', {
         type: 'boolean',
         default: false,
-        describe: 'add failures to the stored counts, as scheduled runs do',
+        describe: 'add failures to the stored counts, at most once per half `interval`',
       })
       .example('$0 check', 'check all guests without counting failures')
       .example('$0 check dns --json', 'check one guest, and print JSON'),

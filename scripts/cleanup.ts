@@ -5,7 +5,17 @@ import { runCleanup } from '../lib/cli/commands/cleanup.ts';
 export const cleanup = defineCommand({
   flags: (y) =>
     dryRunFlag(commonFlags(y))
-      .positional('name', { type: 'string', demandOption: true, describe: 'the guest' })
+      .positional('names', {
+        type: 'string',
+        array: true,
+        default: [] as string[],
+        describe: 'one or more guests',
+      })
+      .option('node', {
+        type: 'string',
+        requiresArg: true,
+        describe: 'the old copies on this node, and those of the guests whose home it is',
+      })
       .option('vmid', {
         type: 'number',
         array: true,
@@ -15,11 +25,12 @@ export const cleanup = defineCommand({
       .option('yes', {
         type: 'string',
         requiresArg: true,
-        describe: "repeat the guest's name to skip the confirmation prompt",
+        coerce: (given: string | string[]) => [given].flat().flatMap((list) => list.split(/[\s,]+/)),
+        describe: 'repeat the names (db,web) or the node to skip the confirmation prompt',
       })
       .example('$0 cleanup dns --dry-run', 'show what would be deleted, and how to inspect it first')
       .example('$0 cleanup dns --yes dns', 'delete the old copies, including the original')
-      .example('$0 cleanup dns --now', 'clean up on the day of the failback')
+      .example('$0 cleanup --node pve1 --now', 'clean up on the day of the failback')
       .epilogue(
         'The current copy must pass its checks, have a usable backup and, without --now, be seven days old. This command also removes the protection from the archive that a failback kept of the original. It never deletes the current copy, a backup, a disk that another copy uses, or a copy that is running, locked, protected or managed by HA.',
       ),

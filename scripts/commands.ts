@@ -5,7 +5,7 @@ export const COMMANDS: Commands = {
   'check-and-failover': {
     group: 'watch',
     usage: 'check-and-failover [names..]',
-    describe: 'check all guests and fail over if needed; the timer runs this',
+    describe: 'check, decide and fail over; the timer runs this',
     load: async () => (await import('./check-and-failover.ts')).checkAndFailover,
   },
   check: {
@@ -112,8 +112,8 @@ export const COMMANDS: Commands = {
   },
   cleanup: {
     group: 'act',
-    usage: 'cleanup <name>',
-    describe: "delete a guest's old copies, seven days after a move",
+    usage: 'cleanup [names..]',
+    describe: 'delete old copies, seven days after a move',
     load: async () => (await import('./cleanup.ts')).cleanup,
   },
   fence: {
@@ -201,6 +201,12 @@ export const COMMANDS: Commands = {
     usage: 'ci <job>',
     describe: 'run the job of a workflow; the runner calls this',
     load: async () => (await import('./ci/main.ts')).ci,
+  },
+  script: {
+    group: 'setup',
+    usage: 'script <file> [words..]',
+    describe: 'run your own zx script that chains the steps',
+    load: async () => (await import('./script.ts')).script,
   },
   completion: {
     group: 'setup',

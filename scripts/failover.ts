@@ -9,7 +9,7 @@ export const failover = defineCommand({
         type: 'string',
         array: true,
         default: [] as string[],
-        describe: 'one or more guests',
+        describe: 'one or more guests, by name or vmid',
       })
       .option('node', {
         type: 'string',

@@ -14,7 +14,7 @@ import {
   type ProxwardenError,
 } from '../util/errors.ts';
 import { observe } from '../observe/observe.ts';
-import { writeObservation } from '../state/observation.ts';
+import { addPartialObservation, writeObservation } from '../state/observation.ts';
 import type { State } from '../model/state/state.ts';
 import type { Operation } from '../model/operation.ts';
 import { executeDecisions, reportOtherOutcomes } from './run/batch.ts';
@@ -42,6 +42,7 @@ import { releaseBackups } from './backup/release.ts';
 import { isLeftToPeer, whyNoInstance } from '../decide/instances.ts';
 import { acknowledgeBoot, renewInstanceNotes } from './run/instance-notes.ts';
 import { returnOnboot } from './original/return-onboot.ts';
+import { openCheckSchedule } from '../observe/checks/schedule.ts';
 
 /** The restrictions on the cleanup at the end of a run. */
 export interface CleanUpScope {
@@ -191,6 +192,9 @@ async function pollAndAct(
 ): Promise<Pick<RunResult, 'observation' | 'decisions' | 'findings'>> {
   const { inventory, apis, runtime, signal, timeouts, state } = context;
   const before = state.read();
+  const poll = { now: runtime.clock.now(), everyMs: options.everyMs };
+  const schedule =
+    count && !options.dryRun ? openCheckSchedule(state.local, { inventory, state: before }, poll) : null;
   const observation = await observe({
     inventory,
     state: before,
@@ -199,10 +203,14 @@ async function pollAndAct(
     signal,
     timeouts,
     only: options.only,
+    knownResults: schedule?.known,
   });
   const updatedState = options.dryRun
     ? state.read()
     : await applyObservation(context, observation, { count, everyMs: options.everyMs, moving });
+  schedule?.record(observation.probes);
+  if (!options.dryRun && options.only !== undefined)
+    addPartialObservation(state.local, observation, inventory);
   if (!options.dryRun && options.only === undefined) {
     writeObservation(state.local, observation);
     if (count) await recordPeerPower(context, observation, before);

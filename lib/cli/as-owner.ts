@@ -2,7 +2,7 @@
 import { directoryOwner } from '../state/directory/owner.ts';
 import type { ExitCode } from '../util/errors.ts';
 import type { Invocation } from './command.ts';
-import { inventoryDir, stateDir } from './directories.ts';
+import { directoryArgs, inventoryDir, stateDir } from './directories.ts';
 
 /** `flags`: the parsed command line. null: this process must run the command itself. */
 export function delegateToOwner(
@@ -11,10 +11,7 @@ export function delegateToOwner(
 ): Promise<ExitCode> | null {
   const { runAs, words = [], runtime, signal } = invocation;
   if (runAs === undefined) return null;
-  const [inventory, state] = [flags['inventory'], flags['state']].map((value) =>
-    typeof value === 'string' ? value : undefined,
-  );
-  const args = { inventory, state, json: false, logLevel: 'info' } as const;
+  const args = directoryArgs(flags);
   // The defaults depend on what a user can read, so the owner could arrive at other directories.
   const dirs = {
     PROXWARDEN_INVENTORY: inventoryDir(args, invocation),

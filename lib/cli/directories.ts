@@ -1,5 +1,5 @@
 /** Locates the inventory and state directories. */
-import { existsSync, readdirSync } from 'node:fs';
+import { realpathSync, existsSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { installedDirs } from '../system/service-paths.ts';
 import type { Invocation } from './command.ts';
@@ -17,7 +17,7 @@ export interface CommonArgs {
 /** The default locations, used by the Debian package and the setup guide. */
 export const SYSTEM_DIRS = { inventory: '/etc/proxwarden/inventory', state: '/var/lib/proxwarden/state' };
 
-type DirectoryPair = typeof SYSTEM_DIRS;
+export type DirectoryPair = typeof SYSTEM_DIRS;
 
 /** The inventory directory: from the flags or environment, else `./inventory`, else the system's. */
 export function inventoryDir(
@@ -39,8 +39,23 @@ export function stateDir(args: CommonArgs, invocation: Invocation, system?: Dire
   if (explicit !== undefined) return resolve(cwd, explicit);
   const dirs = systemDirs(args, invocation, system);
   if (dirs !== null) return dirs.state;
+  const inventory = inventoryDir(args, invocation, system);
+  const service = system ?? installedDirs();
+  if (service !== null && isSameDir(inventory, service.inventory)) return service.state;
   // The lab's inventory has its state beside it, so that the lab never mixes with a real installation.
-  return join(findLabDir(inventoryDir(args, invocation, system)) ?? cwd, 'state');
+  return join(findLabDir(inventory) ?? cwd, 'state');
+}
+
+export function isSameDir(a: string, b: string): boolean {
+  return a === b || (existsSync(a) && existsSync(b) && realpathSync(a) === realpathSync(b));
+}
+
+/** The directories in the parsed command line of any command. */
+export function directoryArgs(flags: Readonly<Record<string, unknown>>): CommonArgs {
+  const [inventory, state] = [flags['inventory'], flags['state']].map((value) =>
+    typeof value === 'string' ? value : undefined,
+  );
+  return { inventory, state, json: false, logLevel: 'info' };
 }
 
 /** The flags that make another process use the same directories. */
@@ -54,12 +69,20 @@ export function directoryFlags(args: CommonArgs, invocation: Invocation): string
  */
 function systemDirs(
   args: Pick<CommonArgs, 'inventory'>,
-  { runtime, cwd }: Invocation,
+  invocation: Invocation,
   system?: DirectoryPair,
 ): DirectoryPair | null {
-  if ((args.inventory ?? runtime.env['PROXWARDEN_INVENTORY']) !== undefined || hasInventory(cwd)) return null;
+  if (isInventoryChosen(args, invocation)) return null;
   const dirs = system ?? installedDirs() ?? SYSTEM_DIRS;
   return existsSync(dirs.inventory) ? dirs : null;
+}
+
+/** Whether a flag, the environment or the working directory selects an inventory. */
+export function isInventoryChosen(
+  args: Pick<CommonArgs, 'inventory'>,
+  { runtime, cwd }: Invocation,
+): boolean {
+  return (args.inventory ?? runtime.env['PROXWARDEN_INVENTORY']) !== undefined || hasInventory(cwd);
 }
 
 export function hasInventory(folder: string): boolean {

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import yargs from 'yargs';
 import {
+  InputError,
   OtherInstanceError,
   EXIT,
   messageOf,
@@ -28,6 +29,8 @@ import { closestMatch, InventoryError } from '../inventory/problems.ts';
 import type { Inventory } from '../model/inventory/inventory.ts';
 import { openInventory } from './session.ts';
 import { delegateToOwner } from './as-owner.ts';
+import { resolveGuestArgs } from './arguments/guest-names.ts';
+import { stateOfOpenOperations } from './local-state.ts';
 
 /** The bundler fills this in; sources that Node runs directly have none. */
 declare const PROXWARDEN_VERSION: string | undefined;
@@ -63,6 +66,10 @@ export async function main(
       return EXIT.ok;
     }
     const first = words.find((word) => !word.startsWith('-'));
+    if (words[0] === 'daemon' || (commandName === undefined && first === 'daemon'))
+      throw new InputError('ProxWarden has no daemon; a timer runs `check-and-failover` every minute', {
+        hint: 'run `proxwarden install` to schedule it, or `proxwarden check-and-failover --for 1h` to poll in this terminal',
+      });
     if (commandName === undefined && first !== undefined)
       throw new UsageError(`unknown command ${first}`, closestMatch(first, Object.keys(commands)));
     // Without arguments on a terminal, list the commands.
@@ -156,7 +163,7 @@ async function parseAndRun(
     if (name === commandName)
       cli = (await entry.load()).register(cli, entry, invocation, async (flags, run) => {
         // Setup commands need root's privileges, or use no state.
-        code = await ((entry.group === 'setup' ? null : delegateToOwner(flags, invocation)) ?? run());
+        code = await (entry.group === 'setup' ? run() : runOnState(name, flags, invocation, run));
       });
     // Registering the other commands would only slow down every start.
     else if (words.includes(name))
@@ -171,6 +178,20 @@ async function parseAndRun(
     printed = output;
   });
   return { code, printed };
+}
+
+/** Runs a command as the owner of its state. `run` reads the `flags` that this completes. */
+async function runOnState(
+  name: string,
+  flags: Readonly<Record<string, unknown>>,
+  invocation: Invocation,
+  run: () => Promise<ExitCode>,
+): Promise<ExitCode> {
+  Object.assign(flags, stateOfOpenOperations(name, flags, invocation));
+  const delegated = delegateToOwner(flags, invocation);
+  if (delegated !== null) return delegated;
+  Object.assign(flags, await resolveGuestArgs(name, flags, invocation));
+  return run();
 }
 
 /**
@@ -201,7 +222,9 @@ function sanitizedIo(io: Io, env: Readonly<Record<string, string | undefined>>, 
 
 function isDebug(argv: readonly string[]): boolean {
   return argv.some(
-    (word, i) => word === '--log-level=debug' || (word === '--log-level' && argv[i + 1] === 'debug'),
+    (word, i) =>
+      ['--debug', '--debug=true', '--log-level=debug'].includes(word) ||
+      (word === '--log-level' && argv[i + 1] === 'debug'),
   );
 }
 
@@ -209,7 +232,15 @@ function isDebug(argv: readonly string[]): boolean {
 const MAX_USAGE_MESSAGE_LENGTH = 400;
 
 /** Repeatable arguments, as in `check dns web`. An entry `COMMAND ARGUMENT` applies only to that command. */
-const REPEATABLE_ARGS = new Set(['_', '--', 'names', 'endpoint', 'cleanup vmid']);
+const REPEATABLE_ARGS = new Set([
+  '_',
+  '--',
+  'names',
+  'endpoint',
+  'cleanup vmid',
+  'cleanup yes',
+  'script words',
+]);
 
 /**
  * If a flag is given twice, the last value wins. yargs' own duplicate-arguments-array setting would also keep only the

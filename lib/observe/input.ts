@@ -3,11 +3,14 @@ import type { Inventory } from '../model/inventory/inventory.ts';
 import type { PveReads } from '../pve/api.ts';
 import type { Runtime } from '../model/runtime.ts';
 import type { State } from '../model/state/state.ts';
+import type { KnownResults } from './checks/schedule.ts';
 import type { TimeoutCache } from './checks/timeout-cache.ts';
 
 export interface ObserveInput {
   /** Takes lineage lines from the state's cache. Only operations do this, for the guests that they do not act on. */
   readonly useCachedCopies?: boolean | undefined;
+  /** The last results of checks that are not due. Only scheduled polls have any. */
+  readonly knownResults?: KnownResults | undefined;
   readonly inventory: Inventory;
   readonly state: State;
   readonly apis: ReadonlyMap<string, PveReads>;

@@ -3,7 +3,7 @@ import type { ClusterView, ProbeResult } from '../model/cluster/observation.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
 import { withLastKnownMembers } from '../decide/nodes/unreachable-cluster.ts';
 import { pingNode } from './nodes/node-ping.ts';
-import { probeAll } from './checks/probe-pool.ts';
+import { type KeyedProbe, probeAll } from './checks/probe-pool.ts';
 import { probeUnlessNodeFailed, failedNodeOf, probeWithTimeoutCache } from './checks/check-timeouts.ts';
 import { markHostOnClusterNode, viewOfSurvivor } from './nodes/two-node-survivor.ts';
 import type { TimeoutCache } from './checks/timeout-cache.ts';
@@ -12,6 +12,8 @@ import { clusterView, type ViewDeps } from './cluster/view.ts';
 import type { ObserveInput } from './input.ts';
 import { withCopy } from './checks/guest-probes.ts';
 import { withPairView } from './nodes/pair.ts';
+import { completeResults } from './checks/schedule.ts';
+import { withoutDoubtfulResults } from '../decide/health/check-intervals.ts';
 
 export type ResolvedInput = ObserveInput & { readonly timeouts: TimeoutCache };
 
@@ -45,12 +47,9 @@ export async function runChecks(
   views: Promise<readonly ClusterView[]>,
 ) {
   const { inventory, runtime, signal, timeouts, state, focus, services = true } = input;
-  const jobs = [
-    ...clusters.flatMap((name) =>
-      (inventory.clusters[name]?.canaries ?? []).map((spec) => ({ key: '', spec })),
-    ),
-    ...(services ? guests : []).flatMap((guest) => guest.checks.map((spec) => ({ key: guest.name, spec }))),
-  ];
+  const canaries = clusters.flatMap((name) =>
+    (inventory.clusters[name]?.canaries ?? []).map((spec) => ({ key: '', spec })),
+  );
   const failedNodes = new Map(
     guests.map((guest) => [
       guest.name,
@@ -60,25 +59,34 @@ export async function runChecks(
       ),
     ]),
   );
-  const results = await probeAll(
-    jobs,
-    async (spec, inner, key) => {
-      if (focus === undefined) {
-        const on = failedNodes.get(key);
-        return on === undefined
-          ? runtime.probe(spec, inner)
-          : probeUnlessNodeFailed(await withCopy(spec, input, views), { runtime, signal: inner, dead: on });
-      }
-      return probeWithTimeoutCache(spec, key, { runtime, signal: inner, timeouts });
-    },
-    {
-      clock: runtime.clock,
-      // Only pings need the slot count, so other checks skip the search for fping.
-      slots: jobs.some(({ spec }) => spec.kind === 'ping') ? await runtime.slots?.() : undefined,
-      signal,
-    },
-  );
-  const byGuest: Record<string, ProbeResult[]> = {};
-  for (const guest of guests) byGuest[guest.name] = results.get(guest.name) ?? [];
-  return { canaries: results.get('') ?? [], containers: byGuest };
+  const run = async (jobs: readonly KeyedProbe[]): Promise<Map<string, ProbeResult[]>> =>
+    probeAll(
+      jobs,
+      async (spec, inner, key) => {
+        if (focus === undefined) {
+          const on = failedNodes.get(key);
+          return on === undefined
+            ? runtime.probe(spec, inner)
+            : probeUnlessNodeFailed(await withCopy(spec, input, views), { runtime, signal: inner, dead: on });
+        }
+        return probeWithTimeoutCache(spec, key, { runtime, signal: inner, timeouts });
+      },
+      {
+        clock: runtime.clock,
+        // Only pings need the slot count, so other checks skip the search for fping.
+        slots: jobs.some(({ spec }) => spec.kind === 'ping') ? await runtime.slots?.() : undefined,
+        signal,
+      },
+    );
+  const [ofCanaries, due] = await Promise.all([
+    run(canaries),
+    completeResults(guests, input.knownResults ?? {}, (jobs) => run(services ? jobs : [])),
+  ]);
+  const hasSkipped = Object.values(due).some((results) => results.some(({ reused }) => reused === true));
+  return {
+    canaries: ofCanaries.get('') ?? [],
+    containers: hasSkipped
+      ? await completeResults(guests, withoutDoubtfulResults(guests, due, state, await views), run)
+      : due,
+  };
 }

@@ -1,7 +1,8 @@
-/** observation.json: everything that the last `check` has read, for `decide`. */
+/** observation.json: everything that the last full poll has read. partial-polls.json has the polls of selected guests. */
 import { join } from 'node:path';
+import * as z from 'zod';
 import { Observation } from '../model/cluster/observation.ts';
-import { InconclusiveError } from '../util/errors.ts';
+import { StateError, InconclusiveError } from '../util/errors.ts';
 import type { Inventory } from '../model/inventory/inventory.ts';
 import { DurableJson } from './durable.ts';
 import { formatDuration } from '../util/units.ts';
@@ -75,9 +76,61 @@ export function freshObservation(
   { guests, digest }: Pick<Inventory, 'guests' | 'digest'>,
   now: number,
 ): Observation {
-  const intervals = Object.values(guests).map((c) => c.intervalMs);
-  const observation = readObservation(dir, { now, maxAgeMs: 2 * Math.max(60_000, ...intervals) });
+  const observation = readObservation(dir, { now, maxAgeMs: freshForMs(guests) });
   if (observation.inventory !== digest)
     throw new InconclusiveError('the inventory has changed since the last poll', { hint: RUN_CHECK_HINT });
   return observation;
+}
+
+function freshForMs(guests: Inventory['guests']): number {
+  return 2 * Math.max(60_000, ...Object.values(guests).map(({ intervalMs }) => intervalMs));
+}
+
+const PartialPolls = z.object({ version: z.literal(1), polls: z.array(Observation) });
+
+function partialPollsFile(dir: string): DurableJson<z.infer<typeof PartialPolls>> {
+  return new DurableJson(join(dir, 'partial-polls.json'), {
+    schema: PartialPolls,
+    version: 1,
+    what: 'list of polls',
+    advice: 'run `proxwarden check NAME` to replace it',
+    indent: 0,
+  });
+}
+
+/** Stores a poll of selected guests. It must not replace the full one, which `status` shows. Throws StateError. */
+export function addPartialObservation(
+  dir: string,
+  observation: Observation,
+  { guests }: Pick<Inventory, 'guests'>,
+): void {
+  const file = partialPollsFile(dir);
+  const isNeeded = ({ at, probes }: Observation): boolean =>
+    Math.abs(observation.at - at) <= freshForMs(guests) &&
+    Object.keys(probes).some((name) => observation.probes[name] === undefined);
+  const polls = [observation];
+  try {
+    polls.push(...(file.read()?.polls.filter(isNeeded) ?? []));
+  } catch (error) {
+    // A damaged file is replaced, as the full observation is.
+    if (!(error instanceof StateError)) throw error;
+  }
+  file.write({ version: 1, polls });
+}
+
+/** All fresh polls, full or partial, the newest first. Throws as freshObservation does if there is none. */
+export function freshObservations(
+  dir: string,
+  inventory: Pick<Inventory, 'guests' | 'digest'>,
+  now: number,
+): [Observation, ...Observation[]] {
+  const maxAgeMs = freshForMs(inventory.guests);
+  const [newest, ...older] = [partialPollsFile(dir).read()?.polls ?? [], lastObservation(dir, now) ?? []]
+    .flat()
+    .filter(
+      (poll) =>
+        poll.inventory === inventory.digest && now - poll.at <= maxAgeMs && poll.at - now <= MAX_FUTURE_MS,
+    )
+    .toSorted((a, b) => b.at - a.at);
+  return [newest ?? freshObservation(dir, inventory, now), ...older];
 }

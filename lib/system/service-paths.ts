@@ -11,17 +11,15 @@ export const SERVICE_FILES = {
   cron: ['proxwarden'],
 } as const;
 
-/** The installed service's inventory and state directories. Null: no service, or a path has unusual characters. */
+/** The installed service's inventory and state directories. Null: no service. */
 export function installedDirs(
   dirs: Readonly<Record<keyof typeof SERVICE_DIRS, string>> = SERVICE_DIRS,
 ): { readonly inventory: string; readonly state: string } | null {
   for (const kind of ['systemd', 'cron'] as const) {
     const file = join(dirs[kind], SERVICE_FILES[kind][0]);
     if (!existsSync(file)) continue;
-    const found = /--inventory'? '?(\/[\w./-]+)'? '?--state'? '?(\/[\w./-]+)/.exec(
-      readFileSync(file, 'utf8'),
-    );
-    const [, inventory, state] = found ?? [];
+    const text = readFileSync(file, 'utf8');
+    const [inventory, state] = ['--inventory', '--state'].map((flag) => pathAfter(flag, text, kind));
     if (inventory !== undefined && state !== undefined) return { inventory, state };
   }
   return null;
@@ -36,4 +34,11 @@ export const ENVIRONMENT_FILE = '/etc/proxwarden/environment';
 /** The user that a unit or a cron file names. */
 export function serviceUserIn(text: string): string | undefined {
   return /^(?:User=|\* \* \* \* \* )([\w-]+)/m.exec(text)?.[1];
+}
+
+/** Reverses the quoting of service-files.ts. */
+function pathAfter(flag: string, text: string, kind: keyof typeof SERVICE_DIRS): string | undefined {
+  const [, , quoted, path = quoted] =
+    new RegExp(`^[^#\\n]*check-and-failover.* '?${flag}'? (?:(['"])(/.*?)\\1|(/\\S*))`, 'm').exec(text) ?? [];
+  return kind === 'cron' ? path?.replaceAll('\\%', '%') : path?.replaceAll(/([%$])\1/g, '$1');
 }

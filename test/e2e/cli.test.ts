@@ -56,6 +56,13 @@ describe('the command line', { concurrency: 3 }, () => {
       assert.equal((await proxwarden(words)).stdout, check.stdout);
     assert.match(help.stdout, /\n {2}init {2,}set up the API user/);
     for (const name of ['audit', 'fence']) assert.match(help.stdout, new RegExp(`\\n {2}${name} `));
+    assert.equal(
+      help.stdout
+        .match(/(?<=^ {2})\S+/gm)
+        ?.slice(0, 6)
+        .join(' '),
+      'check decide backup restore failover check-and-failover',
+    );
     assert.match(help.stdout, /help --all/);
     const all = (await proxwarden(['help', '--all'])).stdout;
     for (const name of Object.keys(COMMANDS)) assert.match(all, new RegExp(`\\n {2}${name} `));

@@ -40,6 +40,7 @@ import {
 import { reportGuestChanges, remindStillStopped } from './report-guest.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import { otherInstance } from '../../decide/instances.ts';
+import { isAlreadyCounted } from '../../decide/health/check-intervals.ts';
 
 /** An alert is sent when the health of all guests has been inconclusive for this long. */
 const INCONCLUSIVE_ALERT_MS = 600_000;
@@ -88,6 +89,7 @@ export async function applyObservation(
         held: maintenanceGate(at) !== null,
         failing: failureKind(observation, current),
         unproven: unprovenFailureOf(guest, current, record, observation) !== null,
+        repeated: isAlreadyCounted(guest, observation.probes[guest.name] ?? []),
         hasStandby: hasRecentStandby(guest, current, observation, record),
         runs: s.recentRuns,
       };

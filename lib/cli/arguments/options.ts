@@ -5,7 +5,7 @@ import { COMMON_FLAGS } from './help.ts';
 const LOG_LEVELS = ['error', 'warn', 'info', 'debug'] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
-/** Adds --inventory, --state, --json, --verbose, --log-level. */
+/** Adds --inventory, --state, --json, --verbose, --log-level, --debug. */
 export function commonFlags<T>(yargs: Argv<T>) {
   return yargs
     .option('inventory', {
@@ -18,7 +18,7 @@ export function commonFlags<T>(yargs: Argv<T>) {
       type: 'string',
       requiresArg: true,
       describe:
-        "state directory [$PROXWARDEN_STATE, else ./state; /var/lib/proxwarden/state for the inventory in /etc; .lab/state in a lab's inventory]",
+        "state directory [$PROXWARDEN_STATE, else the service's or the lab's for its inventory, else ./state]",
     })
     .option('json', {
       type: 'boolean',
@@ -35,7 +35,11 @@ export function commonFlags<T>(yargs: Argv<T>) {
       default: 'info' as const,
       describe: 'the level of detail on stderr',
     })
-    .group(['inventory', 'state', 'json', 'verbose', 'log-level', 'help', 'version'], COMMON_FLAGS);
+    .option('debug', { type: 'boolean', describe: 'the same as --log-level debug' })
+    .middleware((args) => {
+      if (args.debug === true) Object.assign(args, { logLevel: 'debug' });
+    })
+    .group(['inventory', 'state', 'json', 'verbose', 'log-level', 'debug', 'help', 'version'], COMMON_FLAGS);
 }
 
 /** Adds guest names and --cluster, to select guests. */
@@ -45,7 +49,7 @@ export function guestFilterFlags<T>(yargs: Argv<T>) {
       type: 'string',
       array: true,
       default: [] as string[],
-      describe: 'only these guests',
+      describe: 'only these guests, by name or vmid',
     })
     .option('cluster', { type: 'string', requiresArg: true, describe: 'only guests of this cluster' });
 }

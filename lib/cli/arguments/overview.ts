@@ -11,7 +11,10 @@ const GROUPS = {
   setup: 'Set up and try out',
 } satisfies Record<CommandGroup, string>;
 
-/** What an owner runs, in the order of first use. `init` installs the service, which runs the polls. */
+/** The steps of a failover, and the command that chains them. */
+const STEPS = ['check', 'decide', 'backup', 'restore', 'failover', 'check-and-failover'];
+
+/** What else an owner runs, in the order of first use. `init` installs the service, which runs the polls. */
 const MAIN_COMMANDS = [
   'demo',
   'init',
@@ -19,7 +22,6 @@ const MAIN_COMMANDS = [
   'audit',
   'drill',
   'status',
-  'failover',
   'fence',
   'failback',
   'cleanup',
@@ -50,22 +52,35 @@ const TITLE =
 
 /** The main commands, wrapped at `columns` where the words allow it. */
 export function shortHelp(commands: CommandSummaries, columns: number): string {
-  const width = Math.max(...MAIN_COMMANDS.map((name) => name.length));
-  const lines = MAIN_COMMANDS.map((name) => `  ${name.padEnd(width)}  ${commands[name]?.describe ?? ''}`);
-  const more = `  proxwarden help COMMAND  the flags of a command\n  proxwarden help --all    the other ${Object.keys(commands).length - MAIN_COMMANDS.length} commands, and the exit codes`;
-  return formatHelp([TITLE, lines.join('\n'), more].join('\n\n'), columns);
+  const more = `  proxwarden help COMMAND  the flags of a command\n  proxwarden help --all    the other ${Object.keys(commands).length - STEPS.length - MAIN_COMMANDS.length} commands, and the exit codes`;
+  return formatHelp(
+    [
+      TITLE,
+      section('Steps', STEPS, commands),
+      section('Set up and operate', MAIN_COMMANDS, commands),
+      more,
+    ].join('\n\n'),
+    columns,
+  );
 }
 
 /** All commands, in the same form as `shortHelp`. */
 export function fullHelp(commands: CommandSummaries, columns: number): string {
-  const all = Object.entries(commands);
-  const width = Math.max(...all.map(([name]) => name.length));
-  const groups = Object.entries(GROUPS).map(([group, title]) => {
-    const lines = all
-      .filter(([, command]) => command.group === group)
-      .map(([name, { describe }]) => `  ${name.padEnd(width)}  ${describe}`);
-    return [title, ...lines].join('\n');
-  });
-  const text = [TITLE, ...groups, HELP_FOOTER];
+  const others = Object.keys(commands).filter((name) => !STEPS.includes(name));
+  const groups = Object.entries(GROUPS).map(([group, title]) =>
+    section(
+      title,
+      others.filter((name) => commands[name]?.group === group),
+      commands,
+    ),
+  );
+  const text = [TITLE, section('Steps', STEPS, commands), ...groups, HELP_FOOTER];
   return formatHelp(text.join('\n\n'), columns);
+}
+
+function section(title: string, names: readonly string[], commands: CommandSummaries): string {
+  const width = Math.max(...names.map((name) => name.length));
+  return [title, ...names.map((name) => `  ${name.padEnd(width)}  ${commands[name]?.describe ?? ''}`)].join(
+    '\n',
+  );
 }

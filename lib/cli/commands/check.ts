@@ -8,7 +8,7 @@ import { printWarnings } from '../terminal/print.ts';
 import { selectGuests, openSession } from '../session.ts';
 import { decide } from '../../decide/decide.ts';
 import { observe } from '../../observe/observe.ts';
-import { writeObservation } from '../../state/observation.ts';
+import { addPartialObservation, writeObservation } from '../../state/observation.ts';
 import { pauseLines } from '../../tell/views/brakes.ts';
 import { statusList, statusRows } from '../../tell/views/status-table.ts';
 import { EXIT, type ExitCode } from '../../util/errors.ts';
@@ -33,6 +33,7 @@ export async function runCheck(args: CheckArgs, invocation: Invocation): Promise
       moving: busyGuests(session).moving,
     });
     if (only === undefined) writeObservation(state.local, observation);
+    else addPartialObservation(state.local, observation, inventory);
     const now = runtime.clock.now();
     const decisions = decide({
       inventory,

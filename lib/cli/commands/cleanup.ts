@@ -4,97 +4,206 @@ import { cleanupSummary, deleteSupersededCopies, observeForCleanup } from '../..
 import { prompterFor } from '../terminal/prompt.ts';
 import type { Invocation } from '../command.ts';
 import { refuseBusy } from '../../act/operation/running.ts';
-import { printOut } from '../terminal/print.ts';
-import { requireGuest, openSession } from '../session.ts';
+import { printFailure, printOut, toCommandFailure } from '../terminal/print.ts';
+import { requireGuest, openSession, type Session } from '../session.ts';
 import { cleanupPlan, removableEntries } from '../../decide/leftovers/cleanup.ts';
-import { BlockedError, EXIT, FailedError, InputError, type ExitCode } from '../../util/errors.ts';
+import {
+  BlockedError,
+  EXIT,
+  FailedError,
+  InconclusiveError,
+  InputError,
+  rethrowUnlessExpected,
+  type ExitCode,
+  type ProxwardenError,
+} from '../../util/errors.ts';
 import { cleanupRows, cleanupText } from '../../tell/views/cleanup.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import type { CommonArgs } from '../directories.ts';
 import { recordedArchives } from '../../model/copies/kept-archive.ts';
 import { nodesWithStorage } from '../../observe/backups/backups.ts';
+import { resolveNodeKey } from '../../decide/begin-suspension.ts';
+import { homeOf } from '../../decide/copies/home.ts';
+import { assess } from '../../decide/decide.ts';
+import { parseNodeKey } from '../../model/cluster/node-key.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
+import { observe } from '../../observe/observe.ts';
+import { UsageError } from '../arguments/usage-errors.ts';
 
 interface CleanupArgs extends CommonArgs {
   readonly dryRun: boolean;
-  readonly name: string;
+  readonly names: readonly string[];
+  readonly node: string | undefined;
   readonly now: boolean;
   readonly vmid: readonly number[] | undefined;
-  readonly yes: string | undefined;
+  readonly yes: readonly string[] | undefined;
+}
+
+interface Selection {
+  readonly guest: ProtectedGuest;
+  /** Only the old copies on this node. */
+  readonly on?: Target;
 }
 
 export async function runCleanup(args: CleanupArgs, invocation: Invocation): Promise<ExitCode> {
   const { io } = invocation;
+  const names = [...new Set(args.names)];
+  if (names.length === 0 && args.node === undefined)
+    throw new UsageError('missing argument; usage: proxwarden cleanup NAME…, or --node NODE');
+  if (names.length > 0 && args.node !== undefined)
+    throw new UsageError('--node cannot be combined with guest names');
   const session = await openSession(args, invocation, { steps: true });
   try {
-    const guest = requireGuest(session.inventory, args.name);
-    if (args.yes !== undefined && args.yes !== guest.name)
-      throw new InputError(`--yes ${args.yes} does not match the guest's name, ${guest.name}`);
-    refuseBusy(session, guest);
-    const wait = args.now ? { afterMs: 0 } : {};
-    const seen = await observeForCleanup(session, guest);
-    const plan = cleanupPlan({ ...seen, ...wait });
-    const rows = cleanupRows(plan, args.vmid ?? []);
-    const going = removableEntries(plan).filter((e) => rows.some((r) => r.remove && r.vmid === e.old.vmid));
-    const stuck = plan.gates.find((g) => !g.ok);
-    const view = seen.observation.clusters[guest.cluster];
-    const kept = await findKeptArchives(session, guest, (storage) =>
-      view === undefined ? [] : nodesWithStorage(view, storage).nodes,
-    );
-    // An archive stands for the original, so the same preconditions and the same vmid apply.
-    const archives = stuck === undefined && (args.vmid?.includes(guest.vmid) ?? true) ? kept : [];
-    await session.reporter.end();
-    if (!args.json) printOut(io, cleanupText(plan, rows, io.columns, archives));
-    const done = (removed: readonly string[]): void => {
-      const left = recordedArchives(session.state.read(), guest.name);
-      if (args.json)
-        io.out(
-          toJson({
-            gates: plan.gates,
-            copies: rows.map((r) => ({ ...r, removed: removed.includes(r.copy) })),
-            archives: kept.map(({ volid }) => ({
-              volid,
-              release: archives.length > 0,
-              released: !left.includes(volid),
-            })),
-          }),
-        );
-    };
-    if (going.length + archives.length === 0) {
-      done([]);
-      const isClean = rows.length === 0 && (kept.length === 0 || stuck === undefined);
-      if (isClean && !args.json) printOut(io, `${guest.name}: no old copies to delete`);
-      if (isClean) return EXIT.ok;
-      throw new BlockedError(
-        `cannot ${rows.length === 0 ? 'release the kept archive' : 'delete any copy'} of ${guest.name}: ${stuck?.evidence ?? rows[0]?.why ?? ''}`,
-        { hint: stuck?.flip ?? undefined },
+    const named = names.map((name) => ({ guest: requireGuest(session.inventory, name) }));
+    const expected = confirmationOf(names, args.node);
+    const { yes } = args;
+    if (yes !== undefined && !matches(yes, expected))
+      throw new InputError(
+        `--yes ${yes.join(' ')} does not match ${expected.what}, ${expected.words.join(' ')}`,
       );
+    const selected = args.node === undefined ? named : await selectByNode(session, args.node);
+    if (selected.length === 0 && !args.json) printOut(io, `${args.node}: no old copies to delete`);
+
+    // One guest's problem must not keep the old copies of the others.
+    const errors: ProxwardenError[] = [];
+    const collect = (error: unknown): undefined => {
+      rethrowUnlessExpected(error, session.signal);
+      errors.push(error);
+    };
+    const cleanups: GuestCleanup[] = [];
+    for (const selection of selected) {
+      if (names.length !== 1 && !args.json) printOut(io, `${selection.guest.name}:`);
+      const cleanup = await prepare(session, selection, args).catch(collect);
+      if (cleanup !== undefined) cleanups.push(cleanup);
+      if (cleanup?.refusal != null) errors.push(cleanup.refusal);
     }
-    if (args.dryRun) {
-      done([]);
-      if (!args.json) printOut(io, `would ${cleanupSummary(guest, going, archives)}`);
-      return EXIT.unhealthy;
+    const due = cleanups.filter(({ hasWork }) => hasWork);
+    if (due.length > 0 && !args.dryRun) {
+      if (yes === undefined) await confirm(expected, invocation);
+      for (const { execute } of due) await execute().catch(collect);
     }
-    await confirm(guest.name, args.yes, invocation);
-    const { removed, failures } = await deleteSupersededCopies(session, guest, going, {
-      reason: `requested manually${args.now ? ', without the seven-day wait' : ''}`,
-      plan: async (context) => cleanupPlan({ ...(await observeForCleanup(context, guest)), ...wait }),
-      archives,
-    });
-    await session.reporter.end();
-    done(removed);
-    if (failures.length > 0)
-      throw new FailedError(`the cleanup of ${guest.name} is incomplete: ${failures.join('; ')}`);
-    if (!args.json) printOut(io, cleanupSummary(guest, going, archives, ['deleted', 'released']));
-    return EXIT.ok;
+    const results = cleanups.map(({ result }) => result());
+    const json = names.length === 1 ? results[0] : results;
+    if (args.json && json !== undefined) io.out(toJson(json));
+    const last = errors.pop();
+    for (const error of errors) printFailure(io, toCommandFailure(error));
+    if (last !== undefined) throw last;
+    return args.dryRun && due.length > 0 ? EXIT.unhealthy : EXIT.ok;
   } finally {
     await session.close();
   }
 }
 
-async function confirm(name: string, yes: string | undefined, invocation: Invocation): Promise<void> {
-  if (yes !== undefined) return;
+/** The old copies on a node. After a failback, those of the node's own guests are elsewhere, and are included. */
+async function selectByNode(session: Session, named: string): Promise<Selection[]> {
+  const { inventory, apis, runtime, signal } = session;
+  const state = session.state.read();
+  const on = parseNodeKey(resolveNodeKey(inventory, state, named));
+  const observation = await observe({ inventory, state, apis, runtime, signal, backups: false });
+  if (observation.clusters[on.cluster]?.quorate === false)
+    throw new InconclusiveError(`no node with quorum responds in cluster ${on.cluster}`);
+  return assess(inventory, observation, state).flatMap(({ guest, copies }): Selection[] => {
+    if (!isOn(homeOf(guest, copies, observation), on))
+      return copies.superseded.some((old) => isOn(old, on)) ? [{ guest, on }] : [];
+    return copies.superseded.length + recordedArchives(state, guest.name).length > 0 ? [{ guest }] : [];
+  });
+}
+
+function isOn(place: Target | null, { cluster, node }: Target): boolean {
+  return place?.cluster === cluster && place.node === node;
+}
+
+interface GuestCleanup {
+  readonly hasWork: boolean;
+  /** Why none of the guest's leftovers can be removed. */
+  readonly refusal: BlockedError | null;
+  readonly execute: () => Promise<void>;
+  /** The JSON output. */
+  readonly result: () => object;
+}
+
+/** Plans the cleanup of one guest, and prints the plan. */
+async function prepare(session: Session, { guest, on }: Selection, args: CleanupArgs): Promise<GuestCleanup> {
+  const { io } = session.invocation;
+  const print = (text: string): void => (args.json ? undefined : printOut(io, text));
+  refuseBusy(session, guest);
+  const wait = args.now ? { afterMs: 0 } : {};
+  const seen = await observeForCleanup(session, guest);
+  const whole = cleanupPlan({ ...seen, ...wait });
+  const plan = { ...whole, entries: whole.entries.filter(({ old }) => on === undefined || isOn(old, on)) };
+  const rows = cleanupRows(plan, args.vmid ?? []);
+  const going = removableEntries(plan).filter((e) => rows.some((r) => r.remove && r.vmid === e.old.vmid));
+  const stuck = plan.gates.find((g) => !g.ok);
+  const view = seen.observation.clusters[guest.cluster];
+  const kept = await findKeptArchives(session, guest, (storage) =>
+    view === undefined ? [] : nodesWithStorage(view, storage).nodes,
+  );
+  // An archive stands for the original, so the same preconditions, vmid and node apply.
+  const archives =
+    stuck === undefined && on === undefined && (args.vmid?.includes(guest.vmid) ?? true) ? kept : [];
+  await session.reporter.end();
+  print(cleanupText(plan, rows, io.columns, archives));
+  const hasWork = going.length + archives.length > 0;
+  const isClean = !hasWork && rows.length === 0 && (kept.length === 0 || stuck === undefined);
+  if (isClean) print(`${guest.name}: no old copies to delete`);
+  if (hasWork && args.dryRun) print(`would ${cleanupSummary(guest, going, archives)}`);
+  let removed: readonly string[] = [];
+  return {
+    hasWork,
+    refusal:
+      hasWork || isClean
+        ? null
+        : new BlockedError(
+            `cannot ${rows.length === 0 ? 'release the kept archive' : 'delete any copy'} of ${guest.name}: ${stuck?.evidence ?? rows[0]?.why ?? ''}`,
+            { hint: stuck?.flip ?? undefined },
+          ),
+    execute: async () => {
+      const done = await deleteSupersededCopies(session, guest, going, {
+        reason: `requested manually${args.now ? ', without the seven-day wait' : ''}`,
+        plan: async (context) => cleanupPlan({ ...(await observeForCleanup(context, guest)), ...wait }),
+        archives,
+      });
+      removed = done.removed;
+      await session.reporter.end();
+      if (done.failures.length > 0)
+        throw new FailedError(`the cleanup of ${guest.name} is incomplete: ${done.failures.join('; ')}`);
+      print(cleanupSummary(guest, going, archives, ['deleted', 'released']));
+    },
+    result: () => ({
+      container: guest.name,
+      gates: plan.gates,
+      copies: rows.map((r) => ({ ...r, removed: removed.includes(r.copy) })),
+      archives: kept.map(({ volid }) => ({
+        volid,
+        release: archives.length > 0,
+        released: !recordedArchives(session.state.read(), guest.name).includes(volid),
+      })),
+    }),
+  };
+}
+
+/** What the operator must repeat. */
+interface Confirmation {
+  readonly what: string;
+  readonly words: readonly string[];
+}
+
+function confirmationOf(names: readonly string[], node: string | undefined): Confirmation {
+  if (node !== undefined) return { what: "the node's name", words: [node] };
+  return { what: names.length === 1 ? "the guest's name" : "the guests' names", words: names };
+}
+
+function matches(answers: readonly string[], { words }: Confirmation): boolean {
+  const given = new Set(answers);
+  return given.size === words.length && words.every((word) => given.has(word));
+}
+
+async function confirm(expected: Confirmation, invocation: Invocation): Promise<void> {
+  const { what, words } = expected;
   const asker = prompterFor(invocation);
-  if (asker === null) throw new InputError(`deleting copies requires confirmation; add --yes ${name}`);
-  const typed = await asker.ask(`This cannot be undone. Enter the guest's name to delete these copies:`);
-  if (typed !== name) throw new InputError(`the name does not match ${name}; nothing was deleted`);
+  if (asker === null)
+    throw new InputError(`deleting copies requires confirmation; add --yes ${words.join(',')}`);
+  const typed = await asker.ask(`This cannot be undone. Enter ${what} to delete these copies:`);
+  if (!matches(typed.split(/[\s,]+/), expected))
+    throw new InputError(`the name does not match ${words.join(' ')}; nothing was deleted`);
 }

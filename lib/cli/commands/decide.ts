@@ -1,4 +1,4 @@
-/** `proxwarden decide`: decides on the last observation, and saves the plan. */
+/** `proxwarden decide`: decides on each guest's newest poll, and saves the plan. */
 import { busyGuests } from '../../act/operation/running.ts';
 import { viewProblems } from '../../decide/view-problems.ts';
 import type { Invocation } from '../command.ts';
@@ -7,11 +7,13 @@ import { printDryRun, printOut, printWarnings } from '../terminal/print.ts';
 import { stateDir, type CommonArgs } from '../directories.ts';
 import { selectGuests, openInventory } from '../session.ts';
 import { copyProofs } from '../../decide/copy-proofs.ts';
-import { decide } from '../../decide/decide.ts';
+import { managedGuests, decide } from '../../decide/decide.ts';
 import { stoppingGate } from '../../decide/gate.ts';
 import { makePlan, planHasActions } from '../../decide/plan.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { Operation } from '../../model/operation.ts';
 import { EXIT, InconclusiveError, type ExitCode } from '../../util/errors.ts';
-import { freshObservation, RUN_CHECK_HINT } from '../../state/observation.ts';
+import { freshObservations, RUN_CHECK_HINT } from '../../state/observation.ts';
 import { openOperations } from '../../state/operations.ts';
 import { savePlan } from '../../state/plans.ts';
 import { openState } from '../../state/store.ts';
@@ -35,24 +37,38 @@ export async function runDecide(args: DecideArgs, invocation: Invocation): Promi
   const operations = openOperations(dir, { clock: runtime.clock });
   const now = runtime.clock.now();
   const only = selectGuests(inventory, args.names, args.cluster);
-  const observation = freshObservation(state.local, inventory, now);
-  const since = operations
-    .list()
-    .operations.find(({ action, endedAt }) => action !== null && (endedAt ?? 0) > observation.at);
+  const polls = freshObservations(state.local, inventory, now);
+  const [newest] = polls;
+  const actions = operations.list().operations.filter(({ action }) => action !== null);
+  const endedAfter = ({ at }: Observation): Operation | undefined =>
+    actions.find(({ endedAt }) => (endedAt ?? 0) > at);
+  const since = endedAfter(newest);
   if (since !== undefined)
     throw new InconclusiveError(
       `the last poll is outdated because operation ${since.id} of ${since.container} has ended since`,
       { hint: RUN_CHECK_HINT },
     );
   const { busy, pendingCopies } = busyGuests({ operations, inventory });
-  const decisions = decide({
+  const usable = polls.filter((poll) => endedAfter(poll) === undefined);
+  const pollOf = (name: string): Observation =>
+    usable.find(({ probes }) => probes[name] !== undefined) ?? newest;
+  const selected = managedGuests(inventory)
+    .map(({ name }) => name)
+    .filter((name) => only?.has(name) ?? true);
+  const inputs = [...new Set(selected.map(pollOf))].map((observation) => ({
     inventory,
     observation,
     state: state.read(),
     now: observation.at,
     busy,
     pendingCopies,
-  }).filter((d) => only?.has(d.container) ?? true);
+  }));
+  const decided = new Map(
+    inputs
+      .flatMap((input) => decide(input).filter((d) => pollOf(d.container) === input.observation))
+      .map((d) => [d.container, d]),
+  );
+  const decisions = selected.flatMap((name) => decided.get(name) ?? []);
   const plan = makePlan(inventory, decisions, now);
   const acts = planHasActions(plan);
   if (acts) savePlan(state.local, plan, now);
@@ -60,7 +76,11 @@ export async function runDecide(args: DecideArgs, invocation: Invocation): Promi
     io.out(toJson({ plan: acts ? plan.id : null, expiresAt: acts ? plan.expiresAt : null, decisions }));
   else {
     printDryRun(io);
-    const copies = copyProofs({ inventory, observation, state: state.read(), now: observation.at });
+    const copies = new Map(
+      inputs.flatMap((input) =>
+        [...copyProofs(input)].filter(([name]) => pollOf(name) === input.observation),
+      ),
+    );
     for (const decision of decisions) {
       const lines = args.explain
         ? [
@@ -73,7 +93,7 @@ export async function runDecide(args: DecideArgs, invocation: Invocation): Promi
     const names = decisions.filter(isActionable).map(({ container }) => container);
     if (acts) printOut(io, planLine(plan, names.join(' ')));
   }
-  const unseen = viewProblems({ inventory, observation, state: state.read() });
+  const unseen = [...new Set(inputs.flatMap((input) => viewProblems(input)))];
   const isUncounted = decisions.some(
     (d) =>
       d.verdict.kind === 'unhealthy' &&

@@ -13,11 +13,13 @@ import { connectClusters } from '../connect.ts';
 import { allStayStopped, allChecksPassQuickly } from '../../observe/checks/quick-poll.ts';
 import { QUICK_POLL_WINDOW_MS, recordQuickPoll } from '../../state/last-poll.ts';
 import type { RepeatSchedule, IterationResult } from './repeat.ts';
+import { openCheckSchedule } from '../../observe/checks/schedule.ts';
 
 interface FullRun {
   readonly at: number;
   readonly run: IterationResult;
   readonly inventory: Inventory;
+  readonly state: RunResult['state'];
   readonly guests: readonly ProtectedGuest[];
   readonly oldCopies: readonly Copy[];
 }
@@ -41,7 +43,8 @@ export class QuickPoller {
     const startedAt = runtime.clock.now();
     const last = this.#last;
     if (last === null || startedAt + this.#pace.everyMs > last.at + QUICK_POLL_WINDOW_MS) return null;
-    if (!(await allChecksPassQuickly(last.guests, runtime, signal))) return null;
+    const schedule = openCheckSchedule(this.#folder, last, { now: startedAt, everyMs: this.#pace.everyMs });
+    if (!(await allChecksPassQuickly(last.guests, runtime, signal, schedule))) return null;
     if (!(await this.#oldCopiesStayStopped(last))) return null;
     recordQuickPoll(this.#folder, startedAt);
     return last.run;
@@ -55,7 +58,7 @@ export class QuickPoller {
     if (guests === null) return;
     const oldCopies = guestsWithOldCopies({ ...result, inventory }).flatMap(({ old }) => old);
     if (oldCopies.every((copy) => staysStopped(detailOfCopy(result.observation, copy))))
-      this.#last = { at, run, inventory, guests, oldCopies };
+      this.#last = { at, run, inventory, state: result.state, guests, oldCopies };
   }
 
   /** No check reveals that an old copy was started, because either copy passes it. */

@@ -17,6 +17,8 @@ interface CountContext {
   readonly failing?: Streak['kind'];
   /** The guest runs, and only checks fail that have never passed. */
   readonly unproven?: boolean;
+  /** The verdict rests on results that have been counted. */
+  readonly repeated?: boolean;
   /** A standby is recent enough to be started. */
   readonly hasStandby?: boolean;
   /** The times of the latest runs, excluding this one (epoch ms, see poll-rate.ts). */
@@ -33,19 +35,29 @@ export function updateCounts(
   verdict: Verdict,
   guest: ProtectedGuest,
   now: number,
-  { held = false, failing = 'failing', unproven = false, hasStandby = false, runs = [] }: CountContext = {},
+  {
+    held = false,
+    failing = 'failing',
+    unproven = false,
+    repeated = false,
+    hasStandby = false,
+    runs = [],
+  }: CountContext = {},
 ): GuestState {
   const previous = verdict.kind === 'unhealthy' ? withoutOtherFailures(record, unproven) : record;
   const lastsMs = countLifetimeMs(guest, runs);
-  const follows = (at: number | null): boolean =>
-    at !== null && now - at >= -MAX_CLOCK_SKEW_MS && now - at <= lastsMs;
+  const follows = (at: number | null, withinMs = lastsMs): boolean =>
+    at !== null && now - at >= -MAX_CLOCK_SKEW_MS && now - at <= withinMs;
   // After a longer gap between runs, the service may have been healthy in between.
   const known = follows(runs.at(-1) ?? previous.countedAt) ? previous.firstFailureAt : null;
   const firstFailureAt = held || isHealthyOrStopped(verdict) ? null : (known ?? now);
   const shown = { ...previous, verdict, firstFailureAt, ...manualStopOf(previous, verdict, now) };
   if (verdict.kind === 'inconclusive' || verdict.kind === 'stopped-by-hand') return shown;
   if (held && verdict.kind === 'unhealthy') return resetCounts(shown);
-  const isConsecutive = follows(previous.countedAt);
+  if (repeated) return shown;
+  // A count outlasts the polls that skip an infrequent check.
+  const skippedMs = Math.max(0, ...guest.checks.map(({ intervalMs = 0 }) => intervalMs));
+  const isConsecutive = follows(previous.countedAt, lastsMs + (follows(runs.at(-1) ?? null) ? skippedMs : 0));
   if (isConsecutive && now - (previous.countedAt ?? now) < guest.intervalMs / 2) return shown;
   const base = isConsecutive ? shown : resetCounts(shown);
   const kind = verdict.kind === 'healthy' ? 'healthy' : failing;

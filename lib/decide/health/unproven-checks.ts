@@ -15,11 +15,11 @@ import type { GuestState } from '../../model/state/state.ts';
 type Checked = Pick<ProtectedGuest, 'checks' | 'require'>;
 export type CheckRecord = Pick<GuestState, 'passed' | 'lastHealthyAt'>;
 
-/** The paths of files may differ between hosts that share a state. */
-const LOCAL_KEYS = new Set(['path', 'tls']);
+/** The paths of files may differ between hosts that share a state, and the interval does not change what is checked. */
+const IGNORED_KEYS = new Set(['path', 'tls', 'intervalMs']);
 
 function fingerprint(check: ProbeSpec): string {
-  const keys = Object.keys(check).filter((key) => !LOCAL_KEYS.has(key));
+  const keys = Object.keys(check).filter((key) => !IGNORED_KEYS.has(key));
   return createHash('sha256').update(JSON.stringify(check, keys.toSorted())).digest('hex').slice(0, 8);
 }
 

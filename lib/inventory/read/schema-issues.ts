@@ -21,13 +21,15 @@ export interface SchemaFinding {
 const MAX_KEYS = 2000;
 
 const TOP_LEVEL_HINT = 'move it to the top level of the file';
-/** Keys that users often write in the wrong place. */
+/** Keys that users often write in the wrong place, or expect from other programs. */
 const MISPLACED_KEY_HINTS: Readonly<Record<string, string>> = {
   drill: 'move it to the same level as failover',
   standby: 'move it to the same level as failover',
   notify: TOP_LEVEL_HINT,
   heartbeat: TOP_LEVEL_HINT,
   limits: TOP_LEVEL_HINT,
+  logging: 'remove it, and use the flags --log-level and --json; the service logs to the system journal',
+  daemon: 'remove it; `proxwarden install` schedules the runs, and `interval` sets their pace',
   keepApart: TOP_LEVEL_HINT,
 };
 
@@ -178,16 +180,13 @@ function wrongType(expected: string, value: unknown, key: string): [string, stri
   if (expected === 'int' && typeof value === 'number')
     return ['must be a whole number', 'write it without a fraction'];
   const is = Array.isArray(value) ? 'a list' : typeName(typeof value);
-  const isNumber = typeof value === 'string' && /^\s*\d+\s*$/.test(value);
   const fix = Array.isArray(value)
     ? 'remove the list’s brackets or dashes'
     : expected === 'array'
       ? `write ${is === 'text' ? 'it as [a, b]' : '`- ` before each entry'}`
       : expected === 'string'
         ? 'put it in quotes if it is meant to be text'
-        : isNumber && (expected === 'int' || expected === 'number')
-          ? `write ${value.trim()}, without quotes`
-          : `write ${wanted}`;
+        : `write ${wanted}`;
   return [`must be ${wanted}, but is ${is}`, fix];
 }
 

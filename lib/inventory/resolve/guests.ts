@@ -129,7 +129,11 @@ function resolveGuest(
   };
   const storages = [get((s) => s.backup?.storage) ?? []].flat();
   const failback = get((s) => s.failback);
-  const intervalMs = get((s) => s.interval) ?? MINUTE_MS;
+  const declaredMs = get((s) => s.interval) ?? MINUTE_MS;
+  const intervalMs = Math.min(
+    declaredMs,
+    ...(input.checks ?? []).map((check) => check.intervalMs ?? declaredMs),
+  );
   // Short intervals get default grace periods. With one run a minute, reaching the failure threshold takes as long.
   const hasShortInterval = intervalMs < MINUTE_MS;
   const guest: ProtectedGuest = {
@@ -142,7 +146,9 @@ function resolveGuest(
     priority: get((s) => s.priority) ?? 100,
     nodes: resolveTargets(cluster, mode, layers, shared),
     require: get((s) => s.require) ?? 'all',
-    checks: resolveChecks(name, input, mode, part, shared),
+    checks: resolveChecks(name, input, mode, part, shared).map((check) =>
+      intervalMs === declaredMs ? check : { intervalMs: declaredMs, ...check },
+    ),
     intervalMs,
     failureThreshold: get((s) => s.failureThreshold) ?? 3,
     recoveryThreshold: get((s) => s.recoveryThreshold) ?? 2,

@@ -7,6 +7,7 @@ import { isJsonMap } from '../read/yaml.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { ownShareFirst, derivedIndex, derivedVmids, POOL_STEP } from '../../model/inventory/vmid-pool.ts';
 import { addTo } from '../../util/lists.ts';
+import { unquoted } from '../schema/fields.ts';
 
 /**
  * In other clusters, copies get 10000101, 20000101, … so that they aren't mistaken for copies of a guest there whose
@@ -59,10 +60,10 @@ export class VmidClaims {
             'use a name that is unique in the inventory',
             true,
           );
-        const vmid = isJsonMap(entry) ? entry['vmid'] : undefined;
+        const vmid = isJsonMap(entry) ? unquoted(entry['vmid']) : undefined;
         const failover = isJsonMap(entry) ? entry['failover'] : undefined;
         const list = isJsonMap(failover) ? failover['vmids'] : undefined;
-        for (const id of [vmid, ...(Array.isArray(list) ? list : [])]) this.#note(id);
+        for (const id of [vmid, ...(Array.isArray(list) ? list : [])]) this.#note(unquoted(id));
         if (typeof vmid !== 'number') continue;
         addTo(this.#sharers, vmid, name);
         this.#claim(part, vmid, name, [...path, 'vmid'], 'use each vmid only once per cluster');

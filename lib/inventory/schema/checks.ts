@@ -192,6 +192,10 @@ const mappingShape = {
     .optional()
     .describe('Timeout per attempt, at most 60s. Default 3s (10s for agent and runs).'),
   attempts: count(1, 10).optional().describe('Attempts per poll before the check fails. Default 2.'),
+  interval: duration({ minMs: 1000, maxMs: 86_400_000 })
+    .optional()
+    .describe('Time between runs of this check. Not for canaries. Default: the guest’s `interval`.')
+    .meta({ written: ['5m'] }),
 };
 
 const mapping = strict(mappingShape)
@@ -215,6 +219,7 @@ const mapping = strict(mappingShape)
       ...probe,
       timeoutMs: given.timeout ?? (isOfNode ? NODE_TIMEOUT_MS : DEFAULT_TIMEOUT_MS),
       attempts: given.attempts ?? DEFAULT_ATTEMPTS,
+      ...(given.interval === undefined ? {} : { intervalMs: given.interval }),
     };
   });
 
@@ -276,7 +281,15 @@ function parseShorthand(value: string): Probe | { message: string; fix: string }
 export const check = z.union([shorthand('a check'), mapping]);
 
 /** A canary is written like a check, or is a UPS. */
-export const canary = z.union([shorthand('a canary', upsProbe), mapping]);
+export const canary = z
+  .union([shorthand('a canary', upsProbe), mapping])
+  .refine(({ intervalMs }) => intervalMs === undefined, {
+    path: ['interval'],
+    error: issueMessage(
+      'does not apply to a canary, which must be as recent as every check',
+      'remove the key',
+    ),
+  });
 
 /** A hook: a path, or a mapping with arguments and a timeout. */
 export const hook = z.union([

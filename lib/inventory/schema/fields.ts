@@ -60,9 +60,14 @@ function nameSchema(...given: Parameters<typeof text>): z.ZodString {
   });
 }
 
+/** Reads `"101"` as 101, since templates often quote their values. */
+export function unquoted(value: unknown): unknown {
+  return typeof value === 'string' && /^-?\d+$/.test(value) ? Number(value) : value;
+}
+
 /** A whole number within limits. */
-export function count(min: number, max: number): z.ZodInt {
-  return z.int().min(min).max(max);
+export function count(min: number, max: number): z.ZodType<number> {
+  return z.preprocess(unquoted, z.int().min(min).max(max));
 }
 
 /** Text like `90s`, as milliseconds. Zero isn't allowed unless `minMs` is 0. */

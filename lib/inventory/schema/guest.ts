@@ -197,7 +197,7 @@ const commonShape = {
     .duration({ minMs: 1000, maxMs: 86_400_000 })
     .optional()
     .describe(
-      'Expected time between polls. Failures and successes are counted at most once per half interval. Default 60s.',
+      'Time between runs of the guest’s checks. Failures and successes are counted at most once per half interval. Default 60s.',
     )
     .meta({ written: ['60s'] }),
   failureThreshold: f

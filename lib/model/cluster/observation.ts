@@ -46,6 +46,8 @@ export const ProbeResult = z.object({
    * The address that the check's host name resolved to; absent: the check uses an address, or no name server responded.
    */
   address: z.string().optional(),
+  /** The check was not due, and this is its last result. */
+  reused: z.literal(true).optional(),
   /** For a UPS: it has no mains power. */
   onBattery: z.literal(true).optional(),
   /** Latency of the last attempt; null if there was no response. */

@@ -132,6 +132,7 @@ export interface ProtectedGuest {
   readonly nodes: readonly Target[];
   readonly require: 'all' | 'any';
   readonly checks: readonly ProbeSpec[];
+  /** The guest's `interval`, or that of one of its checks if it is shorter. */
   readonly intervalMs: number;
   readonly failureThreshold: number;
   readonly recoveryThreshold: number;

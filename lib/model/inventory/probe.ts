@@ -9,6 +9,8 @@ interface ProbeCommon {
   readonly timeoutMs: number;
   /** How often the check is tried within one run before it counts as failed. */
   readonly attempts: number;
+  /** The time between scheduled runs of the check; absent: the guest's interval. */
+  readonly intervalMs?: number | undefined;
 }
 
 export type ProbeSpec =

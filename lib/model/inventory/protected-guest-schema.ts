@@ -3,7 +3,12 @@ import * as z from 'zod';
 import { GuestKind } from '../cluster/guest-kind.ts';
 import type { ProtectedGuest } from './inventory.ts';
 
-const common = { label: z.string(), timeoutMs: z.number(), attempts: z.int() };
+const common = {
+  label: z.string(),
+  timeoutMs: z.number(),
+  attempts: z.int(),
+  intervalMs: z.number().optional(),
+};
 const optionalText = z.string().optional();
 
 const Tls = z.discriminatedUnion('kind', [

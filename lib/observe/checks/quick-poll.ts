@@ -9,6 +9,7 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { ProbeSpec } from '../../model/inventory/probe.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import { probeAll } from './probe-pool.ts';
+import { completeResults, type CheckSchedule } from './schedule.ts';
 
 /** If a service takes longer than this, a full run checks it. */
 const QUICK_TIMEOUT_MS = 1_000;
@@ -20,14 +21,19 @@ export async function allChecksPassQuickly(
   guests: readonly ProtectedGuest[],
   runtime: Pick<Runtime, 'clock' | 'probe' | 'slots'>,
   signal: AbortSignal | undefined,
+  schedule?: CheckSchedule,
 ): Promise<boolean> {
-  const jobs = guests.flatMap(({ name, checks }) => checks.map((spec) => ({ key: name, spec })));
-  const results = await probeAll(jobs, (spec, inner) => runtime.probe(withQuickTimeout(spec), inner), {
-    clock: runtime.clock,
-    slots: jobs.some(({ spec }) => spec.kind === 'ping') ? await runtime.slots?.() : undefined,
-    signal,
-  });
-  return guests.every((guest) => probesPass(guest, results.get(guest.name) ?? []));
+  const results = await completeResults(guests, schedule?.known ?? {}, async (jobs) =>
+    probeAll(jobs, (spec, inner) => runtime.probe(withQuickTimeout(spec), inner), {
+      clock: runtime.clock,
+      slots: jobs.some(({ spec }) => spec.kind === 'ping') ? await runtime.slots?.() : undefined,
+      signal,
+    }),
+  );
+  const allPass = guests.every((guest) => probesPass(guest, results[guest.name] ?? []));
+  // A failed check stays due, for the full run that follows.
+  if (allPass) schedule?.record(results);
+  return allPass;
 }
 
 /** Shortens a check's timeout. A plugin keeps its own, since it would have to be killed. */

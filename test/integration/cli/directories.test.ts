@@ -1,6 +1,6 @@
 /** Tests the default inventory and state directories. */
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { symlinkSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -9,6 +9,10 @@ import { installWrapper, removeWrapper } from '../../../lib/features/setup/insta
 import { installedDirs } from '../../../lib/system/service-paths.ts';
 import { serviceFiles, type ServiceConfig } from '../../../lib/features/setup/install/service-files.ts';
 import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
+import { stateOfOpenOperations } from '../../../lib/cli/local-state.ts';
+import { openOperations } from '../../../lib/state/operations.ts';
+import { draftOperation } from '../state/fixtures.ts';
+import { folder as folderWith } from '../../unit/inventory/folder.ts';
 
 test('prefers the local inventory to the system inventory, each with its state directory', (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'proxwarden-folders-'));
@@ -32,8 +36,10 @@ test('prefers the local inventory to the system inventory, each with its state d
   mkdirSync(join(cwd, 'inventory', 'example'), { recursive: true });
   assert.deepEqual(places(), ['etc', 'var']);
   assert.deepEqual(places({ state: 'mine' }), ['etc', 'here/mine']);
-  // An explicit inventory keeps the local state directory, as in earlier releases.
-  assert.deepEqual(places({ inventory: system.inventory }), ['etc', 'here/state']);
+  assert.deepEqual(places({ inventory: system.inventory }), ['etc', 'var']);
+  symlinkSync(system.inventory, join(cwd, 'link'));
+  assert.deepEqual(places({ inventory: 'link' }), ['here/link', 'var']);
+  assert.deepEqual(places({ inventory: 'link' }, { PROXWARDEN_STATE: 'mine' }), ['here/link', 'here/mine']);
   assert.deepEqual(places({}, { PROXWARDEN_INVENTORY: 'other' }), ['here/other', 'here/state']);
   writeFileSync(join(cwd, 'inventory', 'home.yaml'), '');
   assert.deepEqual(places(), here);
@@ -44,7 +50,7 @@ test('finds the directories of the installed systemd or cron service from any wo
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const dirs = { systemd: join(folder, 'systemd'), cron: join(folder, 'cron') };
   assert.equal(installedDirs(dirs), null);
-  const places = { inventory: '/opt/proxwarden/inventory', state: '/opt/proxwarden/state' };
+  const places = { inventory: '/opt/proxwarden/inventory', state: '/opt/my $tate 100%' };
   const job: ServiceConfig = {
     ...places,
     user: 'proxwarden',
@@ -74,4 +80,36 @@ test('finds the directories of the installed systemd or cron service from any wo
     assert.deepEqual(installedDirs(dirs), places);
     rmSync(dirs[kind], { recursive: true });
   }
+});
+
+test("the service's clone uses the service's state, except to resume an operation in its own", (t) => {
+  const cwd = folderWith(t, { 'inventory/home.yaml': '', 'state/README.md': '' });
+  const service = { inventory: join(cwd, 'inventory'), state: join(cwd, 'var') };
+  const said: string[] = [];
+  const io = { out: () => undefined, err: (text: string) => void said.push(text), tty: false, columns: 80 };
+  const invocation = { runtime: systemRuntime({}), io, signal: new AbortController().signal, cwd };
+  const stateFor = (command: string, flags = {}): string =>
+    stateDir(
+      {
+        json: false,
+        logLevel: 'info',
+        ...flags,
+        ...stateOfOpenOperations(command, flags, invocation, service),
+      },
+      invocation,
+      service,
+    );
+  assert.equal(stateFor('check-and-failover'), service.state);
+  assert.equal(said.length, 0);
+  const local = join(cwd, 'state');
+  openOperations(local, invocation.runtime).create(draftOperation('op-20261122T120100-000001', 'db'));
+  assert.equal(stateFor('pause'), service.state);
+  assert.match(
+    said.join(),
+    /op-20261122T120100-000001 of db is open .*`proxwarden check-and-failover .*--state \S+\/state`/,
+  );
+  assert.equal(stateFor('check-and-failover'), local);
+  assert.equal(stateFor('failover', { resume: 'op-20261122T120100-000001' }), local);
+  assert.equal(stateFor('failover', { resume: 'op-20261122T120100-000002' }), service.state);
+  assert.equal(stateFor('check-and-failover', { state: 'var' }), service.state);
 });

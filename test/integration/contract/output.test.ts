@@ -17,10 +17,10 @@ import { repository } from '../sync/repository.ts';
 const KEYS = join('test', 'integration', 'contract', 'output', 'keys.txt');
 
 /**
- * `demo` and `ci` have no `--json`, and `completion` prints its script with it, too. `workflows` copies the built
+ * `demo`, `ci` and `script` have no `--json`, and `completion` prints its script with it, too. `workflows` copies the built
  * program, so integration/ci checks its JSON.
  */
-const WITHOUT_JSON = new Set(['demo', 'ci', 'workflows', 'completion']);
+const WITHOUT_JSON = new Set(['demo', 'ci', 'script', 'workflows', 'completion']);
 
 /** Together they show the optional keys, too. */
 const SCENARIOS = [

@@ -396,3 +396,21 @@ test('three stand-alone nodes that each have a CT 101 get disjoint vmid pools on
     assert.ok(!pools.flat().includes(101), 'vmid 101 is in use in that cluster');
   }
 });
+
+test('quoted numbers are read as numbers, with the same limits', (t) => {
+  const text = `${HEAD}containers:\n${container('web', 101, '    priority: 5\n    backup: { keep: 3 }\n    failover: { vmids: [901, 902] }\n')}`;
+  const quoted = text.replaceAll(/(?<=[ []) ?(\d+)(?=[\s,\]])/g, '"$1"');
+  const digestOf = (yaml: string): string => loadInventory(folder(t, { 'a.yaml': yaml })).digest;
+  assert.equal(digestOf(quoted), digestOf(text));
+  assert.match(linesOf(t, quoted + container('db', 101)).join(), /vmid 101 is already used/);
+  assert.match(linesOf(t, quoted.replace('"101"', '"99"')).join(), /at least 100/);
+});
+
+test('logging names its equivalent, and a canary takes no interval', (t) => {
+  const lines = linesOf(
+    t,
+    `${HEAD}logging: { level: debug }\ncanaries: [{ ping: 10.0.0.1, interval: 5m }]\n`,
+  ).join();
+  assert.match(lines, /logging .*--log-level/);
+  assert.match(lines, /interval {2}does not apply to a canary/);
+});

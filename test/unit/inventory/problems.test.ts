@@ -74,7 +74,7 @@ const CASES: readonly [string, string, RegExp][] = [
   ],
   [
     'a vmid as text',
-    'containers:\n  web: { vmid: "101", checks: [{ ping: a }] }\n',
+    'containers:\n  web: { vmid: "one", checks: [{ ping: a }] }\n',
     /^10:16 {2}containers\.web\.vmid {2}must be a number, but is text/,
   ],
   [

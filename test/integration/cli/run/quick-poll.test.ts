@@ -24,7 +24,7 @@ function ran(t: TestContext, found: Partial<RunResult> = {}) {
   const pace = { forMs: 55 * SECOND, everyMs: 10 * SECOND };
   const folder = tempFolder(t);
   const io = { out: () => undefined, err: () => undefined, tty: false, columns: 80 };
-  const quickPolls = new QuickPoller(pace, { runtime, io, signal: context.signal, cwd: folder }, folder);
+  const quickPolls = new QuickPoller(pace, { runtime, io, signal: t.signal, cwd: folder }, folder);
   const w = world().record('dns', { successes: 2 });
   const { inventory, observation, state } = w;
   const calm = { observation, state, decisions: w.decisions(), outcomes: [], findings: [], problems: [] };

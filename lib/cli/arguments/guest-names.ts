@@ -1,0 +1,61 @@
+/** Replaces the vmids in a command line by the names of their guests, so that commands see only names. */
+import { InventoryError } from '../../inventory/problems.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { openState } from '../../state/store.ts';
+import { InputError } from '../../util/errors.ts';
+import { listed } from '../../util/text.ts';
+import type { Invocation } from '../command.ts';
+import { directoryArgs, stateDir } from '../directories.ts';
+import { openEffectiveInventory } from '../session.ts';
+import { storedGuests } from '../../decide/copies/removed-guests.ts';
+
+type Flags = Readonly<Record<string, unknown>>;
+
+/** `action` may be the first guest, as in `backup db`, and the `--yes` of `cleanup` repeats the guests. */
+const GUEST_ARGS = ['name', 'names', 'action', 'yes'];
+
+/** The arguments to replace. A guest's name wins over a vmid, and over the optional `trigger` of `failover`. */
+export async function resolveGuestArgs(
+  command: string,
+  flags: Flags,
+  invocation: Invocation,
+): Promise<Flags> {
+  // The names of `notify` are its targets.
+  if (command === 'notify') return {};
+  const hasTrigger = command === 'failover' && [flags['names']].flat()[0] === 'trigger';
+  if (!hasTrigger && !GUEST_ARGS.flatMap((key) => flags[key]).some(isVmid)) return {};
+  const args = directoryArgs(flags);
+  const state = openState(stateDir(args, invocation), invocation.runtime).read();
+  const guests: Record<string, ProtectedGuest> = Object.fromEntries(
+    storedGuests({ guests: {} }, state).map((guest) => [guest.name, guest]),
+  );
+  try {
+    Object.assign(guests, (await openEffectiveInventory(args, invocation)).inventory.guests);
+  } catch (error) {
+    // A command that needs the inventory reports this itself.
+    if (!(error instanceof InventoryError)) throw error;
+  }
+  // The `--cluster` of `adopt` is that of the copy.
+  const cluster = command === 'adopt' ? undefined : flags['cluster'];
+  const nameOf = (word: unknown): unknown => {
+    if (!isVmid(word) || Object.hasOwn(guests, word)) return word;
+    const names = Object.values(guests)
+      .filter((guest) => cluster === undefined || guest.cluster === cluster)
+      .filter(({ name, vmid }) => [vmid, state.containers[name]?.current?.vmid].includes(Number(word)))
+      .map(({ name }) => name);
+    if (names.length > 1)
+      throw new InputError(`vmid ${word} belongs to ${listed(names)}`, { hint: "use the guest's name" });
+    return names[0] ?? word;
+  };
+  const skipped = hasTrigger && !Object.hasOwn(guests, 'trigger') ? 1 : 0;
+  return Object.fromEntries(
+    GUEST_ARGS.map((key) => {
+      const value = flags[key];
+      return [key, Array.isArray(value) ? value.slice(skipped).map(nameOf) : nameOf(value)];
+    }),
+  );
+}
+
+function isVmid(word: unknown): word is string {
+  return typeof word === 'string' && /^\d+$/.test(word);
+}

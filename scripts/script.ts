@@ -1,0 +1,17 @@
+import { defineCommand } from '../lib/cli/command.ts';
+import { runScript } from '../lib/cli/commands/script.ts';
+
+export const script = defineCommand({
+  flags: (y) =>
+    y
+      .positional('file', { type: 'string', demandOption: true, describe: 'the script, an .mjs file' })
+      .positional('words', {
+        type: 'string',
+        array: true,
+        default: [] as string[],
+        describe: 'its arguments',
+      })
+      .example('$0 script steps.mjs db', 'run your copy of docs/examples/steps.mjs')
+      .epilogue("The script gets zx's `$`, and its arguments in `argv._`. It runs with your privileges."),
+  run: (args, invocation) => runScript(args, invocation),
+});

@@ -1,0 +1,28 @@
+/** Runs the example script as an owner does: a copy of it, with only the built program. */
+import assert from 'node:assert/strict';
+import { copyFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { COMMAND, openStage, proxwarden, told, type Ran } from './stage.ts';
+
+test('the example script restores a backup of a healthy guest, and recovers a failed one', async (t) => {
+  const stage = await openStage(t, { speed: 20 });
+  const cwd = stage.folder;
+  copyFileSync('docs/examples/steps.mjs', join(cwd, 'steps.mjs'));
+  symlinkSync(COMMAND, join(cwd, 'proxwarden'));
+  const env = { PATH: `${cwd}:${process.env['PATH']}` };
+  const script = (...words: string[]): Promise<Ran> =>
+    proxwarden(['script', ...words], { cwd, env, limitMs: 180_000 });
+
+  const healthy = await script('steps.mjs', 'dns', '901');
+  assert.match(healthy.stdout, /restored \S+ on pve\d as 901/, told(healthy));
+  await stage.nodeDies('pve1');
+  const failed = await script('steps.mjs', 'dns');
+  assert.equal(failed.code, 0, told(failed));
+  assert.deepEqual(stage.running(), ['db', 'dns', 'wiki']);
+  assert.deepEqual(stage.lab.violations, []);
+
+  assert.equal((await script('steps.mjs', 'nobody')).code, 2);
+  writeFileSync(join(cwd, 'broken.mjs'), 'await $`exit 7`;');
+  assert.match((await script('broken.mjs')).stderr, /^proxwarden: the script broken\.mjs failed: .*7.*\n$/);
+});

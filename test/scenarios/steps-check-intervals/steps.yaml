@@ -1,0 +1,27 @@
+- default output
+- at 10.0.0.101:443 ok
+- cron
+- at 10.0.0.101:443 refused
+- break db
+- cron 2 --for 55s
+- expect failures web 0
+- expect failures db 0
+- fix db
+- cron 7
+- expect failures web 0
+- cron 1 --for 55s
+- expect failures web 1
+- cron 4
+- expect failures web 1
+- cron 2
+- expect failures web 2
+- at 10.0.0.101:443 ok
+- wait 10s
+- run check --count web
+- cron
+- expect failures web 0
+- kill pve2
+- cron
+- expect failures db 1
+- cron 4
+- expect running db on pve1

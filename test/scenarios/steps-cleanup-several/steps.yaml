@@ -1,0 +1,28 @@
+- default output
+- cron
+- run failover web db --planned --to pve3
+- run failover db --planned --to pve1
+- run cleanup web db --now --yes web
+- expect exit 2
+- run cleanup web --node pve1
+- expect exit 2
+- run cleanup --node pve3 --now
+- expect exit 2
+- expect copies db 3
+- answer pve3
+- run cleanup --node pve3 --now
+- expect no vmid 1000102
+- expect vmid 102 on pve2
+- expect vmid 101 on pve1
+- break web
+- run cleanup 101 db --now --yes db,101
+- expect exit 4
+- expect copies web 2
+- expect copies db 1
+- fix web
+- run failover web --planned --to pve2
+- run cleanup --node pve1 --now --yes pve1
+- expect exit 0
+- expect copies web 1
+- run cleanup --node pve1
+- expect exit 0

@@ -1,0 +1,31 @@
+- default output
+- run check db
+- run decide db
+- expect exit 0
+- run check
+- kill pve2
+- wait 20s
+- run check --count db
+- wait 30s
+- run check --count 102
+- wait 30s
+- run check --count db
+- run check web
+- run decide
+- expect exit 3
+- run failover trigger 102 --plan PLAN
+- expect running db on pve1
+- run decide
+- expect exit 5
+- run check 1000102
+- expect exit 0
+- run decide 102
+- expect exit 0
+- run history 102
+- expect said /failover/
+- run maintenance 101 --for 1h
+- expect said /web/
+- run check 999
+- expect exit 2
+- run daemon status
+- expect said /proxwarden install/
