@@ -21,6 +21,7 @@ const TESTED_ELSEWHERE: Readonly<Record<string, string>> = {
   init: 'e2e/init',
   doctor: 'e2e/doctor',
   report: 'e2e/doctor',
+  sync: 'e2e/sync',
   install: 'security/install',
   uninstall: 'security/install',
 };
