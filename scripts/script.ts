@@ -1,9 +1,10 @@
 import { defineCommand } from '../lib/cli/command.ts';
 import { runScript } from '../lib/cli/commands/script.ts';
+import { commonFlags } from '../lib/cli/arguments/options.ts';
 
 export const script = defineCommand({
   flags: (y) =>
-    y
+    commonFlags(y)
       .positional('file', { type: 'string', demandOption: true, describe: 'the script, an .mjs file' })
       .positional('words', {
         type: 'string',
@@ -12,6 +13,8 @@ export const script = defineCommand({
         describe: 'its arguments',
       })
       .example('$0 script steps.mjs db', 'run your copy of docs/examples/steps.mjs')
-      .epilogue("The script gets zx's `$`, and its arguments in `argv._`. It runs with your privileges."),
+      .epilogue(
+        "The script gets zx's `$`, and its arguments in `argv._`. Its steps inherit --inventory and --state.",
+      ),
   run: (args, invocation) => runScript(args, invocation),
 });

@@ -22,7 +22,9 @@ test('the example script restores a backup of a healthy guest, and recovers a fa
   assert.deepEqual(stage.running(), ['db', 'dns', 'wiki']);
   assert.deepEqual(stage.lab.violations, []);
 
-  assert.equal((await script('steps.mjs', 'nobody')).code, 2);
+  const elsewhere = await script('steps.mjs', 'dns', '--inventory', '/nowhere');
+  assert.equal(elsewhere.code, 2);
+  assert.match(elsewhere.stderr, /nowhere: the inventory directory does not exist/);
   writeFileSync(join(cwd, 'broken.mjs'), 'await $`exit 7`;');
   assert.match((await script('broken.mjs')).stderr, /^proxwarden: the script broken\.mjs failed: .*7.*\n$/);
 });

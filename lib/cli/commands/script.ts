@@ -5,14 +5,22 @@ import { pathToFileURL } from 'node:url';
 import { $ } from 'zx/core';
 import { EXIT, FailedError, InputError, messageOf, type ExitCode } from '../../util/errors.ts';
 import type { Invocation } from '../command.ts';
+import type { CommonArgs } from '../directories.ts';
 
 export async function runScript(
-  { file, words }: { readonly file: string; readonly words: readonly string[] },
+  {
+    file,
+    words,
+    inventory,
+    state,
+  }: CommonArgs & { readonly file: string; readonly words: readonly string[] },
   { cwd, signal }: Invocation,
 ): Promise<ExitCode> {
   const path = resolve(cwd, file);
   if (!existsSync(path)) throw new InputError(`the script ${path} does not exist`);
   $.signal = signal;
+  if (inventory !== undefined) $.env['PROXWARDEN_INVENTORY'] = resolve(cwd, inventory);
+  if (state !== undefined) $.env['PROXWARDEN_STATE'] = resolve(cwd, state);
   Object.assign(globalThis, { $, argv: { _: words } });
   try {
     await import(pathToFileURL(path).href);

@@ -17,6 +17,7 @@ const PAGES = [
 /** Commands that need real sockets or change the machine, each with the test that covers it. */
 const TESTED_ELSEWHERE: Readonly<Record<string, string>> = {
   help: 'e2e/cli',
+  script: 'e2e/steps-script',
   lab: 'e2e/lab-and-demo',
   init: 'e2e/init',
   doctor: 'e2e/doctor',
