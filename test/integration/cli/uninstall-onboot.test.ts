@@ -5,6 +5,8 @@ import { test, type TestContext } from 'node:test';
 import { writeManagedFile } from '../../../lib/features/setup/install/managed-files.ts';
 import { EXIT } from '../../../lib/util/errors.ts';
 import { guest, LOCAL, serverOn, twoNodes } from './init-two-nodes-stage.ts';
+import { openOperations } from '../../../lib/state/operations.ts';
+import { draftOperation } from '../state/fixtures.ts';
 
 const storages = [LOCAL, serverOn('pve1'), serverOn('pve2')];
 const HOME = {
@@ -33,6 +35,13 @@ const FAULTS: Readonly<Record<string, readonly [(stage: Stage) => unknown, RegEx
   'the other node cannot be read': [({ folder }) => rmSync(`${folder}/pve2.token`), /pct set 100 --onboot 1/],
   'the inventory is gone': [({ dir }) => rmSync(dir, { recursive: true }), /pct set 100 --onboot 1/],
   'the state is damaged': [({ folder }) => appendFileSync(`${folder}/state/state.json`, '}'), /state\.json/],
+  'an operation is unfinished, even of a guest that Proxmox VE starts': [
+    ({ clock, folder }) =>
+      openOperations(`${folder}/state`, { clock }).create(
+        draftOperation('op-20261122T120000-554fd3', 'dns', clock.now()),
+      ),
+    /dns: operation .* is not finished/,
+  ],
   'the other instance moves a guest': [
     ({ clock, rootOn }) => clock.run(rootOn('pve2').setConfig('pve2', 100, { description: CLAIM })),
     /web .* has onboot=1 again[^]*ProxWarden on pve2 is moving db/,
