@@ -29,7 +29,7 @@ async function leftoverJobs(driver: LabDriver): Promise<string[]> {
 }
 
 for (const variant of await loadVariants(LAB_SITE)) {
-  if (!isSelected(variant.label)) continue;
+  if (!isSelected(variant.label) || variant.sequence.options.needsRealNodes === true) continue;
   test(`sequence ${variant.label}`, async (t) => {
     const driver = new LabDriver(variant.topology, variant.combination, variant.sequence.options.runsOnNodes);
     t.after(() => {

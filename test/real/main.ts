@@ -83,6 +83,7 @@ async function main(argv: readonly string[]): Promise<number> {
     console.log(`\n${variant.label}`);
     const start = Date.now();
     let skipped = 0;
+    const nodeJs: string[] = [];
     const site = withStorages(config, variant.combination);
     const hasPassed = await withCluster(variant.label, site, async (driver, cluster) => {
       for (const part of cluster.parts()) await claim(driver, part);
@@ -90,6 +91,7 @@ async function main(argv: readonly string[]): Promise<number> {
       try {
         await play(variant, driver, (kind, text) => {
           if (kind === 'skip') skipped += 1;
+          if (kind === 'node') nodeJs.push(text);
           console.log(`  ${kind.padEnd(4)}  ${text}`);
         });
         return true;
@@ -98,7 +100,8 @@ async function main(argv: readonly string[]): Promise<number> {
         return false;
       }
     });
-    outcomes.push({ variant, hasPassed, skipped, ms: Date.now() - start });
+    if (nodeJs.length === 0) nodeJs.push(`${process.version} on the suite's machine`);
+    outcomes.push({ variant, hasPassed, skipped, nodeJs, ms: Date.now() - start });
     if (keep && !hasPassed) break;
     if (variant.sequence.options.removesNode === true) {
       console.log('\nA node was removed. Rebuild the cluster before you run other sequences.');

@@ -8,6 +8,8 @@ export interface Outcome {
   readonly hasPassed: boolean;
   /** The number of skipped steps. */
   readonly skipped: number;
+  /** The version of each Node.js that ran ProxWarden, and its machine. */
+  readonly nodeJs: readonly string[];
   readonly ms: number;
 }
 
@@ -25,7 +27,11 @@ export function summarize(
     const parts = group
       .slice(0, 1)
       .flatMap(({ variant }) => describeParts(variant.combination, types, standIns));
-    lines.push(name, ...[...parts, ...group.map(describeOutcome)].map((line) => `  ${line}`), '');
+    const results = [...groupBy(group, ({ nodeJs }) => nodeJs.join(', '))].flatMap(([nodeJs, same]) => [
+      `with Node.js ${nodeJs}:`,
+      ...same.map(describeOutcome),
+    ]);
+    lines.push(name, ...[...parts, ...results].map((line) => `  ${line}`), '');
   }
   const count = (result: Result): number => outcomes.filter((each) => resultOf(each) === result).length;
   const total = `${title}: ${count('ok')} passed, ${count('FAIL')} failed, ${count('skip')} with skipped steps`;

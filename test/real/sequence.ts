@@ -38,6 +38,8 @@ export interface Context {
   readonly defer: (cleanUp: () => Promise<unknown>) => void;
   /** Adds a line to the report. */
   readonly note: (text: string) => void;
+  /** Names the Node.js that runs ProxWarden, if it is not the one that runs the suite. */
+  readonly reportNodeJs: (text: string) => void;
   /** Reports a part that can't run. Only a missing VM or storage type justifies that. */
   readonly skip: (reason: string) => void;
 }
@@ -53,6 +55,8 @@ interface Options {
   readonly onlyByName?: boolean;
   /** ProxWarden and a backup server run on each stand-alone node. The lab then has no other backup storage. */
   readonly runsOnNodes?: true;
+  /** Tests what the lab lacks, such as apt and systemd, and is not played there. */
+  readonly needsRealNodes?: true;
   /** The cluster cannot be reset afterwards, so the run ends. */
   readonly removesNode?: true;
 }
@@ -117,7 +121,7 @@ export function selectVariants(variants: readonly Variant[], words: readonly str
   );
 }
 
-export type Reporter = (kind: 'ok' | 'note' | 'skip', text: string) => void;
+export type Reporter = (kind: 'ok' | 'note' | 'node' | 'skip', text: string) => void;
 
 /** Plays a sequence on a clean cluster. Rejects with the step that failed. */
 export async function play(
@@ -165,6 +169,7 @@ export async function play(
     },
     defer: (cleanUp) => void deferred.unshift(cleanUp),
     note: (text) => report('note', text),
+    reportNodeJs: (text) => report('node', text),
     skip: (reason) => report('skip', reason),
   };
   const failures: unknown[] = [];

@@ -99,12 +99,24 @@ test('a label selects one variant, and a combination all that run on it', async 
   assert.ok(!labels('/token').includes('benchmark/three/token'));
 });
 
-test('the report names the real parts and the stand-ins of each combination', () => {
+test('the report names the real parts, the stand-ins and the Node.js of each combination', () => {
   const [container, vm] = LAB_SITE.combinations;
   const outcomes = [
-    { variant: { label: 'a', combination: container }, hasPassed: true, skipped: 0, ms: 61_000 },
-    { variant: { label: 'b', combination: vm }, hasPassed: false, skipped: 0, ms: 1 },
-    { variant: { label: 'c', combination: container }, hasPassed: true, skipped: 1, ms: 1 },
+    {
+      variant: { label: 'a', combination: container },
+      hasPassed: true,
+      skipped: 0,
+      nodeJs: ['v22 on pi'],
+      ms: 61_000,
+    },
+    { variant: { label: 'b', combination: vm }, hasPassed: false, skipped: 0, nodeJs: ['v22 on pi'], ms: 1 },
+    {
+      variant: { label: 'c', combination: container },
+      hasPassed: true,
+      skipped: 1,
+      nodeJs: ['v20 on pve1', 'v20 on pve2'],
+      ms: 1,
+    },
   ];
   const types = new Map(Object.entries({ 'local-zfs': 'zfspool', 'local-lvm': 'lvmthin', pbs: 'pbs' }));
   assert.equal(
@@ -113,13 +125,16 @@ test('the report names the real parts and the stand-ins of each combination', ()
   real: nodes, container, pbs (pbs)
   stand-in for local-zfs (zfspool): zfs-fuse
   stand-in for smart plugs and notification targets: served by the suite
+  with Node.js v22 on pi:
   ok    a (2 min)
+  with Node.js v20 on pve1, v20 on pve2:
   skip  c (1 min)
 
 vm+local-lvm+pbs
   real: nodes, local-lvm (lvmthin), pbs (pbs)
   stand-in for vm: no KVM
   stand-in for smart plugs and notification targets: served by the suite
+  with Node.js v22 on pi:
   FAIL  b (1 min)
 
 today: 1 passed, 1 failed, 1 with skipped steps`,

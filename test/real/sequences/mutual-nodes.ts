@@ -1,13 +1,9 @@
 /** The two machines of a mutual pair, as their owner uses them: the package, the inventory files and the printed commands. */
-import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { connect, createServer, type Socket } from 'node:net';
 import { basename, join } from 'node:path';
 import * as z from 'zod';
-import { sh, shellQuote } from '../../../lib/system/sh.ts';
 import type { Cluster } from '../cluster.ts';
-import { MARK } from '../reset.ts';
+import { allowSsh, exposeDevices, installDeb } from '../on-nodes.ts';
 import type { Context } from '../sequence.ts';
 
 export interface Machines {
@@ -20,13 +16,9 @@ export interface Machines {
   join(command: string): Promise<void>;
 }
 
-const PACKAGE = '/root/proxwarden.deb';
 /** The datastore, user and prune job in the commands that `init` prints. */
 const SERVER_NAME = 'proxwarden';
-const REMOVE = `systemctl disable --now proxwarden.timer; systemctl kill -s KILL proxwarden; systemctl stop proxwarden
-dpkg -P proxwarden; rm -rf /etc/proxwarden /var/lib/proxwarden /etc/systemd/system/proxwarden.* ${PACKAGE}
-systemctl daemon-reload; systemctl reset-failed proxwarden
-if grep -qsx 'datastore: ${SERVER_NAME}' /etc/proxmox-backup/datastore.cfg; then
+const REMOVE = `if grep -qsx 'datastore: ${SERVER_NAME}' /etc/proxmox-backup/datastore.cfg; then
   proxmox-backup-manager user remove ${SERVER_NAME}@pbs
   proxmox-backup-manager datastore remove ${SERVER_NAME} --destroy-data true
 fi`;
@@ -45,34 +37,19 @@ export async function realMachines(t: Context): Promise<Machines> {
   const [first, second] = nodes;
   const root = (node: string, command: string): Promise<string> =>
     cluster.root(node, command, () => undefined);
-  const $ = sh({
-    env: { PATH: process.env['PATH'] ?? '', HOME: process.env['HOME'] ?? '', DPKG_DEB_COMPRESSOR_LEVEL: '0' },
-    timeoutMs: 600_000,
-  });
-  const building = $`sh scripts/package/deb.sh ${proxwarden.terminal.directory}`;
   await Promise.all(
     cluster.parts().map(async (part) => {
       const node = part.nodes[0]?.name ?? '';
       await root(node, 'proxmox-backup-manager version');
-      await removeInstallation(part, node);
-      defer(async () => {
-        proxwarden.terminal.log(await root(node, 'journalctl -u proxwarden -o short --no-hostname'));
-        await removeInstallation(part, node);
-      });
+      await removeDatastore(part, node);
+      defer(() => removeDatastore(part, node));
       await hideBackupStorages(t, part);
-      const built = await building;
-      assert.equal(built.failure, null);
-      await cluster.upload(node, built.stdout.trim(), PACKAGE);
-      // Node.js must be there, but need not be Debian's.
-      await root(node, `dpkg -i --ignore-depends=nodejs ${PACKAGE}`);
       await allowSsh(t, node, node === first ? second : first);
     }),
   );
-  // This runs before the steps above are undone.
-  defer(() => cluster.untilOnline());
-  const [address = ''] = (await root(first, 'echo $SSH_CLIENT')).split(' ');
+  await installDeb(t, nodes);
   return {
-    devicesUrl: await forward(t, address),
+    devicesUrl: await exposeDevices(t),
     initFlags: [],
     async edit(name, change) {
       const file = `/etc/proxwarden/inventory/${name}.yaml`;
@@ -85,7 +62,7 @@ export async function realMachines(t: Context): Promise<Machines> {
   };
 }
 
-async function removeInstallation(part: Cluster, node: string): Promise<void> {
+async function removeDatastore(part: Cluster, node: string): Promise<void> {
   for (const { storage, datastore } of await part.get('/storage', z.array(Storage)))
     if (datastore === SERVER_NAME) await part.call('DELETE', `/storage/${storage}`);
   await part.root(node, REMOVE, () => undefined);
@@ -102,38 +79,6 @@ async function hideBackupStorages({ defer }: Context, part: Cluster): Promise<vo
     await part.call('PUT', `/storage/${storage}`, others === '' ? { disable: 1 } : { content: others });
     defer(() => part.call('PUT', `/storage/${storage}`, { disable: 0, content }));
   }
-}
-
-/** In place of the owner, who accepts the host key and enters the password. A reset removes the key. */
-async function allowSsh({ cluster, site }: Context, from: string, to: string): Promise<void> {
-  const address = site.nodes.find(({ name }) => name === to)?.address ?? '';
-  const accept = `ssh-keygen -R ${address} >/dev/null; ssh-keyscan ${address} >>/root/.ssh/known_hosts`;
-  const key = await cluster.root(from, `${accept}; cut -d' ' -f1,2 /root/.ssh/id_rsa.pub`, () => undefined);
-  await cluster.root(
-    to,
-    `echo ${shellQuote(`${key} ${MARK}`)} >>/etc/pve/priv/authorized_keys`,
-    () => undefined,
-  );
-}
-
-/** Makes the devices, which listen on loopback, available at this machine's address. Returns their URL there. */
-async function forward({ defer, proxwarden }: Context, address: string): Promise<string> {
-  const { hostname, port } = new URL(proxwarden.ntfyUrl);
-  const sockets = new Set<Socket>();
-  const server = createServer((outer) => {
-    const inner = connect(Number(port), hostname);
-    sockets.add(outer.on('close', () => sockets.delete(outer) && inner.destroy()));
-    // A node that loses power leaves broken connections.
-    for (const socket of [outer, inner]) socket.on('error', () => outer.destroy());
-    outer.pipe(inner).pipe(outer);
-  });
-  await once(server.listen(0, address), 'listening');
-  defer(async () => {
-    server.close();
-    for (const socket of sockets) socket.destroy();
-  });
-  const listening = server.address();
-  return `http://${address}:${typeof listening === 'object' ? listening?.port : ''}`;
 }
 
 /** In the lab both instances read one inventory, and a loop stands in for their timers. */

@@ -9,7 +9,8 @@ import * as z from 'zod';
 import { EXIT } from '../../../lib/util/errors.ts';
 import type { Result } from '../driver.ts';
 import type { Guest } from '../guest.ts';
-import { IMPATIENT, type RunOptions, type Settings } from '../proxwarden.ts';
+import { run } from '../on-nodes.ts';
+import { IMPATIENT, type Settings } from '../proxwarden.ts';
 import { Sequence, type Context } from '../sequence.ts';
 import { labMachines, realMachines, type Machines } from './mutual-nodes.ts';
 
@@ -130,17 +131,6 @@ async function setUp(t: Context, guests: readonly Guest[]): Promise<Pair> {
     await untilProtected(t, guests.map(({ name }) => name).toSorted());
   });
   return { devicesUrl, configure };
-}
-
-async function run(
-  { cluster }: Context,
-  node: string,
-  line: string,
-  { exit = 0, answers }: RunOptions = {},
-): Promise<Result> {
-  const result = await cluster.startOn(node, line.split(' '), answers).ended;
-  if (exit !== 'any') assert.equal(result.code, exit, `proxwarden ${line} on ${node}:\n${result.output}`);
-  return result;
 }
 
 function withSettings(text: string, settings: Settings): string {
