@@ -188,9 +188,6 @@ assert.deepEqual(
   [requester, requester],
 );
 
-// Otherwise the next pull request would queue an audit before the dispatches.
-await gitea.api('PUT', '/actions/workflows/audit.yml/disable');
-
 chapter('drift proposes the new home nodes, and closes only that after the failback');
 assertJob(await dispatch('drift', {}), true, /its home node is pve1/);
 assert.match(
@@ -198,7 +195,8 @@ assert.match(
   /^ +home: pve[23]$/m,
 );
 // Gitea 1.25 lets a job open only an issue, whose link the owner follows.
-await gitea.send('POST', '/pulls', { title: 'drift', head: 'proxwarden/drift', base: 'main' });
+const opened = await gitea.send('POST', '/pulls', { title: 'drift', head: 'proxwarden/drift', base: 'main' });
+if (opened.ok) assertJob(await privileged(), true, /ci audit/);
 const openTitles = async (): Promise<string[]> =>
   z
     .array(z.object({ title: z.string() }))
