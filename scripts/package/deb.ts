@@ -80,7 +80,7 @@ async function build(work: string): Promise<string> {
   const version = (await proxwarden('--version')).trim().replaceAll('-', '~');
 
   // The other files are documents. Their links to each other work as in the repository.
-  await $`cp ${lib}/dist/THIRD-PARTY-LICENSES.txt ${unpacked}`;
+  await $`ln -s ../../../lib/proxwarden/dist/THIRD-PARTY-LICENSES.txt ${unpacked}`;
   writeFileSync(
     join(unpacked, 'copyright'),
     `${readFileSync(join(unpacked, 'LICENSE'), 'utf8')}\n${COPYRIGHT}\n`,

@@ -23,6 +23,8 @@ const TESTED_ELSEWHERE: Readonly<Record<string, string>> = {
   doctor: 'e2e/doctor',
   report: 'e2e/doctor',
   sync: 'e2e/sync',
+  workflows: 'integration/ci',
+  ci: 'integration/ci',
   install: 'security/install',
   uninstall: 'security/install',
 };
