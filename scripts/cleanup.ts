@@ -22,6 +22,11 @@ export const cleanup = defineCommand({
         describe: 'delete only the copies with these vmids',
       })
       .option('now', { type: 'boolean', default: false, describe: 'skip the seven-day wait' })
+      .option('backups', {
+        type: 'boolean',
+        default: false,
+        describe: "also delete ProxWarden's backups of deleted temporary vmids",
+      })
       .option('yes', {
         type: 'string',
         requiresArg: true,
@@ -32,7 +37,7 @@ export const cleanup = defineCommand({
       .example('$0 cleanup dns --yes dns', 'delete the old copies, including the original')
       .example('$0 cleanup --node pve1 --now', 'clean up on the day of the failback')
       .epilogue(
-        'The current copy must pass its checks, have a usable backup and, without --now, be seven days old. This command also removes the protection from the archive that a failback kept of the original. It never deletes the current copy, a backup, a disk that another copy uses, or a copy that is running, locked, protected or managed by HA.',
+        'The current copy must pass its checks, have a usable backup and, without --now, be seven days old. This command also removes the protection from the archive that a failback kept of the original. It never deletes the current copy, a backup that a job made, a disk that another copy uses, or a copy that is running, locked, protected or managed by HA.',
       ),
   run: (args, invocation) => runCleanup(args, invocation),
 });

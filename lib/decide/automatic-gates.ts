@@ -158,6 +158,12 @@ export function respondingGuestGate(guestCase: GuestCase): Gate | null {
         `${name} responds, but fails its check (${failure}), and would respond the same way on another node`,
         `fix the check or the service, ${override}`,
       );
+    case 'partial':
+      return fail(
+        'answers',
+        `one service of ${name} fails (${failure}) while others work, and a failover would not fix that`,
+        `fix that service or remove its check, ${override}`,
+      );
     case 'external':
       return fail(
         'answers',

@@ -83,6 +83,6 @@ export function missedAutostartGate(guestCase: GuestCase): Gate | null {
   return fail(
     'instance',
     `${node} has booted, and ProxWarden there has not started ${guestLabel(current)}`,
-    `on ${node}, run ${isSafe ? `\`${guestCommand(current, 'start')}\`, then ` : ''}\`proxwarden doctor\``,
+    `run ${isSafe ? `\`${guestCommand(current, 'start')}\` on ${node}, then ` : ''}\`proxwarden doctor\` on ${node}`,
   );
 }

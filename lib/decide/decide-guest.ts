@@ -20,7 +20,7 @@ import {
   unprovenCheckGate,
 } from './automatic-gates.ts';
 import { decideWithReusableCopy } from './reuse-copy.ts';
-import { decideInPlace, fallbackStartReason } from './in-place.ts';
+import { decideInPlace, fallbackStartReason, withInPlaceAdvice } from './in-place.ts';
 import type { GuestCase } from './decision-input.ts';
 import { outdatedAt } from '../model/cluster/outdated-view.ts';
 import { outdatedGate } from './copies/outdated-view.ts';
@@ -168,7 +168,10 @@ function decideDown(guestCase: GuestCase): Decision {
   if (failedGate?.waits === true) return start ?? waiting(guestCase, gates, failedGate);
   if (failedGate !== undefined) {
     if (start !== null) return start;
-    const all = ruleOf(failedGate).expires === true ? [...gates, ...laterObstacles(guestCase)] : gates;
+    const all =
+      ruleOf(failedGate).expires === true
+        ? [...gates, ...laterObstacles(guestCase)]
+        : withInPlaceAdvice(guestCase, gates);
     return blocked(guestCase, all, blockingGate(all) ?? failedGate);
   }
   const inPlace = decideInPlace(guestCase);

@@ -250,7 +250,7 @@ function noBackupGate(
   const storages = backupStoragesText(guest, guest.cluster);
   const unlessAccepted = (usable: BackupView, evidence: string, flip: string): Gate => ({
     ...fail('backup', evidence, flip),
-    [INTERNAL]: { acceptable: acceptedBackup(usable, rules) },
+    [INTERNAL]: { acceptable: acceptedBackup(usable, rules), isTooOld: usable === tooOld },
   });
   if (tooOld !== null)
     return unlessAccepted(

@@ -1,4 +1,4 @@
-import type { Decision, Gate } from '../model/decision.ts';
+import type { Decision, FailoverRequest, Gate } from '../model/decision.ts';
 import { ruleOf, type GateName } from '../model/gate-rules.ts';
 import { INTERNAL } from '../model/internal.ts';
 
@@ -55,4 +55,9 @@ export function stoppingGate(decision: Decision): Gate | undefined {
 /** The gate's evidence without proof levels. */
 export function plainEvidence(gate: Gate): string {
   return gate[INTERNAL]?.plainEvidence ?? gate.evidence;
+}
+
+/** The backup that blocks the decision only by its age, as a request would accept it. */
+export function tooOldBackup({ gates }: Pick<Decision, 'gates'>): FailoverRequest['backup'] {
+  return gates.find((gate) => gate[INTERNAL]?.isTooOld === true)?.[INTERNAL]?.acceptable;
 }

@@ -1,14 +1,16 @@
 /** Decides when a guest is started or restarted on its current node. Pure. */
-import { guestLabel } from '../model/cluster/guest-kind.ts';
+import { guestCommand, guestLabel } from '../model/cluster/guest-kind.ts';
 import { detailOf } from '../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../model/cluster/node-online.ts';
 import type { GuestState } from '../model/state/state.ts';
 import { fullStorageText } from './health/stalled-vm.ts';
 import { unexpectedResponse } from './health/responses.ts';
-import type { Copy } from '../model/decision.ts';
+import type { Copy, Gate } from '../model/decision.ts';
 import { knownOffline } from './health/verdict.ts';
 import { asIfStopped, startObjections, type Objection } from './proof/start.ts';
 import type { GuestCase } from './decision-input.ts';
+import { blockingGate } from './gate.ts';
+import { ruleOf } from '../model/gate-rules.ts';
 
 export const MIN_RESTART_PAUSE_MS = 300_000;
 /** A start reads more detail than a poll, and may keep finding an obstacle that the poll does not see. */
@@ -63,6 +65,29 @@ export function fallbackStartReason(guestCase: GuestCase): string | null {
   return couldStart(guestCase, current)
     ? `start ${guestLabel(current)} on ${current.node} because it stopped unexpectedly and cannot be failed over now`
     : null;
+}
+
+/**
+ * With `auto: false` on an online node, the advice is the start or restart that ProxWarden would have tried first. If a
+ * safety gate forbids that, it forbids a failover too, and is reported instead.
+ */
+export function withInPlaceAdvice(guestCase: GuestCase, gates: readonly Gate[]): readonly Gate[] {
+  const {
+    guest,
+    copies: { current },
+    observation,
+  } = guestCase;
+  const auto = blockingGate(gates);
+  const view = observation.clusters[current?.cluster ?? ''];
+  if (auto?.gate !== 'auto' || current === null || !apiResponds(view, current.node)) return gates;
+  const others = gates.filter((gate) => gate !== auto);
+  if (others.some((gate) => !gate.ok && gate.waits !== true && ruleOf(gate).allowsManualFailover !== true))
+    return [...others, auto];
+  const detail = detailOf(view, current);
+  if (detail?.standstill !== undefined || !couldStart(guestCase, current)) return gates;
+  const command = guestCommand(current, detail?.status === 'stopped' ? 'start' : 'reboot');
+  const flip = `run \`${command}\` on ${current.node}; if that does not help, run \`proxwarden failover ${guest.name}\``;
+  return gates.map((gate) => (gate === auto ? { ...gate, flip } : gate));
 }
 
 /** Whether the last restart was cancelled before starting the guest, and so does not count. */

@@ -9,6 +9,7 @@ import { withConfirmation } from './nodes/simulate-confirmation.ts';
 import { nodesToConfirmTogether } from './nodes/wrong-plug.ts';
 import { decideBatch } from './batch-request.ts';
 import { ruleOf } from '../model/gate-rules.ts';
+import { tooOldBackup } from './gate.ts';
 
 export interface NodeDown extends Target {
   /**
@@ -22,7 +23,9 @@ export function nodesDown(situation: Situation, decisions: readonly Decision[]):
   const waiting = decisions.flatMap(({ container, kind, gates, current }) => {
     const view = current === null ? undefined : situation.observation.clusters[current.cluster];
     const failed = gates.filter(({ ok }) => !ok);
-    const needsOperator = failed.some(({ gate, confirms }) => gate === 'auto' || confirms !== undefined);
+    const needsOperator =
+      failed.some(({ gate, confirms }) => gate === 'auto' || confirms !== undefined) ||
+      tooOldBackup({ gates }) !== undefined;
     // An error state or a suspension has a separate alert.
     const isHeld = failed.some((gate) => ruleOf(gate).hasOwnAlert === true);
     return kind === 'blocked' &&

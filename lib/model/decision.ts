@@ -88,6 +88,8 @@ export interface Gate extends z.infer<typeof StoredGate> {
     readonly unproven?: { readonly copy: Copy; readonly summary: string };
     /** For a failed `backup`: the backup that an operator could accept, as `flip` advises. */
     readonly acceptable?: NonNullable<FailoverRequest['backup']>;
+    /** Only its age speaks against that backup. */
+    readonly isTooOld?: boolean;
     /** The evidence for alerts, if it differs: proof levels are only for `decide --explain`. */
     readonly plainEvidence?: string;
     /** For a failed `instance`: the node on which the same command would be accepted. */

@@ -209,6 +209,16 @@ test('the round trip names what a protected server lacks, and its advice works',
   await assert.rejects(roundTrip, /anybody who guesses the topic/);
 });
 
+test('the round trip waits for a server that stores messages in batches', { skip }, async (t) => {
+  const { url } = await startNtfy(t, (folder) => ({
+    'cache-file': join(folder, 'cache.db'),
+    'cache-batch-size': 25,
+    'cache-batch-timeout': '1s',
+  }));
+  const { target, runtime } = targetAt(`${url}/${'0123456789abcdef'.repeat(2)}`);
+  await assert.doesNotReject(testReplyPath(target, runtime, signal));
+});
+
 test('a flooded reply topic is read in parts, and the rate limit is recognized', { skip }, async (t) => {
   const { url } = await startNtfy(t, () => ({
     'visitor-request-limit-burst': 90,

@@ -1,37 +1,87 @@
 /** Checks, when due, whether backup and replication jobs cover guests that were moved to another vmid. Read-only. */
-import { findUncoveredCopies, unreadBackupsText } from '../../decide/backups/job-coverage.ts';
+import {
+  deletedVmidAdvice,
+  findUncoveredCopies,
+  unreadBackupsText,
+  unusedJobVmids,
+} from '../../decide/backups/job-coverage.ts';
 import { missingReplication } from '../../decide/backups/replicas.ts';
-import { guestForTarget } from '../../decide/copies/clusters-and-vmids.ts';
+import { clustersOf, guestForTarget } from '../../decide/copies/clusters-and-vmids.ts';
 import type { Copy } from '../../model/decision.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import type { ActContext } from '../operation/context.ts';
+import type { Operation } from '../../model/operation.ts';
+import { phaseOf } from '../../model/phase.ts';
+import { addTo, groupBy } from '../../util/lists.ts';
+import { listed } from '../../util/text.ts';
 
 /** After this time an uncovered copy is checked again, because the job may have been changed. */
 const RECHECK_MS = 15 * 60_000;
 
+/** The command for a job must include the copies of all guests that move together, so it waits this long for them. */
+const MOVE_WAIT_MS = 30 * 60_000;
+
 /**
- * Reads a cluster's jobs once if a copy there is unchecked or was not covered. An uncovered copy is reported once, and
- * stays recorded in the state until it is covered. `seen`: the clusters to check; undefined: all.
+ * Reads the jobs if a copy is unchecked, was not covered, or was deleted. The advice for all guests is then renewed
+ * together, because each command replaces a job's whole list. A problem is reported once, and stays in the state until
+ * it is fixed. `seen`: the clusters to check; undefined: all. `cleaned`: guests whose copies were just deleted.
  */
-export async function checkJobCoverage(context: ActContext, seen?: ReadonlySet<string>): Promise<void> {
-  const moved = movedCopiesIn(context).filter(({ copy }) => seen?.has(copy.cluster) ?? true);
-  const clusters = new Set(moved.filter(({ isDue }) => isDue).map(({ copy }) => copy.cluster));
-  await Promise.all(
-    [...clusters].map((name) =>
-      checkCluster(
-        context,
-        name,
-        moved.filter(({ copy }) => copy.cluster === name),
-      ),
-    ),
+export async function checkJobCoverage(
+  context: ActContext,
+  seen?: ReadonlySet<string>,
+  cleaned: readonly string[] = [],
+): Promise<void> {
+  const { runtime, state, operations, reporter } = context;
+  const isSeen = (cluster: string): boolean =>
+    seen?.has(cluster) ?? state.read().clusters[cluster]?.silent === undefined;
+  const moved = movedCopiesIn(context).filter(({ copy }) => isSeen(copy.cluster));
+  if (!moved.some(({ guest, isDue }) => isDue || cleaned.includes(guest.name))) return;
+  const at = runtime.clock.now();
+  const isMoving = (op: Operation): boolean =>
+    op.kind === 'failover' && phaseOf(op) !== 'verified' && at - op.createdAt < MOVE_WAIT_MS;
+  if (operations.running().some(isMoving)) return;
+  const clusters = [...new Set(moved.flatMap((each) => each.clusters))].filter(isSeen);
+  const found = new Map(
+    await Promise.all(clusters.map(async (name) => [name, await problemsIn(context, name, moved)] as const)),
   );
+  const before = state.read().containers;
+  const results = new Map<string, NonNullable<GuestState['coverage']>>();
+  const reported = new Set<string>();
+  for (const {
+    guest: { name },
+    copy,
+    copies,
+    clusters: own,
+  } of moved) {
+    if (found.get(copy.cluster) == null) continue;
+    const last = before[name]?.coverage;
+    const texts = own.flatMap((cluster) => found.get(cluster)?.get(name) ?? []);
+    // The problem may be in a cluster that cannot be read now.
+    const isOpen = last?.vmid === copy.vmid && own.some((cluster) => found.get(cluster) == null);
+    const problem = texts.length > 0 ? texts.join('; ') : isOpen ? last.problem : null;
+    results.set(name, { vmid: copy.vmid, at, problem, copies });
+    if (problem === null || problem === last?.problem || reported.has(problem)) continue;
+    reported.add(problem);
+    reporter.report({ kind: 'note', level: 'warn', container: name, text: problem });
+  }
+  if (results.size > 0)
+    await state.update((s) => {
+      for (const [name, coverage] of results) {
+        const record = s.containers[name];
+        if (record !== undefined) s.containers[name] = { ...record, coverage };
+      }
+    });
 }
 
 interface MovedCopy {
   readonly guest: ProtectedGuest;
   readonly copy: Copy;
+  /** How many copies the guest has. */
+  readonly copies: number;
+  /** The clusters whose jobs may need a change. */
+  readonly clusters: readonly string[];
   readonly isDue: boolean;
 }
 
@@ -42,10 +92,16 @@ function movedCopiesIn({ inventory, state, runtime }: ActContext): MovedCopy[] {
     const record = containers[guest.name];
     const current = record?.current ?? null;
     if (guest.mode !== 'protect' || current === null || current.epoch === 0) return [];
-    const { coverage } = record ?? {};
-    const known = coverage != null && coverage.vmid === current.vmid;
-    const isDue = !known || (coverage.problem !== null && Math.abs(now - coverage.at) >= RECHECK_MS);
-    return [{ guest, copy: current, isDue }];
+    const { coverage, known } = record ?? {};
+    const hasOriginal = known?.isOriginalGone !== true;
+    const copies = (known?.copies.length ?? 0) + Number(hasOriginal);
+    const isDue =
+      coverage?.vmid !== current.vmid ||
+      copies < (coverage.copies ?? 0) ||
+      (coverage.problem !== null && Math.abs(now - coverage.at) >= RECHECK_MS);
+    const clusters =
+      hasOriginal && current.cluster !== guest.cluster ? [current.cluster] : clustersOf(guest, record);
+    return [{ guest, copy: current, copies, clusters, isDue }];
   });
 }
 
@@ -69,49 +125,50 @@ async function findUnreplicated(
   );
 }
 
-async function checkCluster(
+/** By guest: what is wrong with the jobs of a cluster, and the fix. Null: they cannot be read. */
+async function problemsIn(
   context: ActContext,
   cluster: string,
   moved: readonly MovedCopy[],
-): Promise<void> {
-  const { apis, runtime, signal, state, reporter } = context;
-  const found = new Map<string, NonNullable<GuestState['coverage']>>();
+): Promise<ReadonlyMap<string, readonly string[]> | null> {
+  const { apis, inventory, signal, reporter } = context;
+  const api = apis.get(cluster);
+  if (api === undefined) return null;
+  const copies = moved.filter(({ copy }) => copy.cluster === cluster);
+  const where = Object.keys(inventory.clusters).length > 1 ? ` on ${cluster}` : '';
   try {
-    const jobs = (await apis.get(cluster)?.inspect.backupJobs({ signal })) ?? [];
-    const gaps = findUncoveredCopies(moved, jobs);
-    const unreplicated = await findUnreplicated(context, cluster, moved);
-    for (const { guest, copy } of moved.filter(({ isDue }) => isDue)) {
-      const gap = gaps.get(guest.name);
-      const at = runtime.clock.now();
-      const problems = [
-        gap && `${gap.what}: \`${gap.command}\``,
-        unreadBackupsText({ guest, copy }, jobs),
-        unreplicated.get(guest.name),
-      ].filter((problem) => typeof problem === 'string');
-      found.set(guest.name, {
-        vmid: copy.vmid,
-        at,
-        problem: problems.length === 0 ? null : problems.join('; '),
-      });
+    const jobs = await api.inspect.backupJobs({ signal });
+    const unused = moved.flatMap(({ guest }) => unusedJobVmids(guest, cluster, jobs));
+    const { guests } = unused.length === 0 ? { guests: [] } : await api.resources({ signal });
+    const deleted = unused.filter((vmid) => !guests.some((guest) => guest.vmid === vmid));
+    const advice = [
+      ...findUncoveredCopies(copies, jobs, deleted),
+      ...moved.flatMap(({ guest }) =>
+        jobs
+          .filter((job) => unusedJobVmids(guest, cluster, [job]).some((vmid) => deleted.includes(vmid)))
+          .map((job) => [guest.name, deletedVmidAdvice(job, deleted, { copies, jobs })] as const),
+      ),
+    ];
+    const problems = new Map<string, string[]>();
+    // Guests that share a command get the same text, so that it is shown once.
+    for (const [command, group] of groupBy(advice, ([, each]) => each.command)) {
+      const names = new Set(group.map(([name]) => name));
+      const reasons = [...new Set(group.map(([, { what }]) => what))];
+      const what =
+        names.size > 1 && reasons.length > 1
+          ? `a backup job does not match the vmids that ${listed([...names])} have now`
+          : reasons.join('; ');
+      for (const name of names) addTo(problems, name, `${what}: \`${command}\`${where}`);
     }
+    const unreplicated = await findUnreplicated(context, cluster, copies);
+    for (const each of copies)
+      for (const text of [unreadBackupsText(each, jobs), unreplicated.get(each.guest.name)])
+        if (text != null) addTo(problems, each.guest.name, text);
+    return problems;
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
-    reporter.report({
-      kind: 'note',
-      level: 'debug',
-      container: null,
-      text: `cannot read which copies the backup jobs of cluster ${cluster} cover: ${messageOf(error)}`,
-    });
-    return;
+    const text = `cannot read which copies the backup jobs of cluster ${cluster} cover: ${messageOf(error)}`;
+    reporter.report({ kind: 'note', level: 'debug', container: null, text });
+    return null;
   }
-  const before = state.read().containers;
-  for (const [name, { problem }] of found)
-    if (problem !== null && problem !== before[name]?.coverage?.problem)
-      reporter.report({ kind: 'note', level: 'warn', container: name, text: problem });
-  await state.update((s) => {
-    for (const [name, coverage] of found) {
-      const record = s.containers[name];
-      if (record !== undefined) s.containers[name] = { ...record, coverage };
-    }
-  });
 }

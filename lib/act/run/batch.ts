@@ -11,6 +11,7 @@ import { beginOperation } from '../failover/execute.ts';
 import { QueuedError, waitForSlotChange, whyQueued } from '../operation/restore-slot.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import { byRecoveryOrder, type Ordered } from '../../decide/target/boot-order.ts';
+import { ownBackupOf } from '../operation/own-backup.ts';
 
 interface DueAction {
   readonly guest: ProtectedGuest;
@@ -95,7 +96,10 @@ async function beginAll(
   for (const action of due) {
     const { guest, decision } = action;
     const isBusy = active.some((op) => op.container === guest.name);
-    if (!isBusy && decision.action !== null && whyQueued(context, decision.action, active) !== null) {
+    const waits = isBusy
+      ? decision.action?.mode === 'planned' && ownBackupOf(context, guest.name) !== undefined
+      : decision.action !== null && whyQueued(context, decision.action, active) !== null;
+    if (waits) {
       waiting.push(action);
       continue;
     }
@@ -125,7 +129,10 @@ function reportWaiting(
   for (const { guest, decision } of waiting) {
     if (reported.has(guest.name) || decision.action === null) continue;
     reported.add(guest.name);
-    const why = whyQueued(context, decision.action, active) ?? 'another run took the slot';
+    const why =
+      ownBackupOf(context, guest.name) === undefined
+        ? (whyQueued(context, decision.action, active) ?? 'another run took the slot')
+        : 'its backup is running';
     const text = `queued (${why}); ${then}`;
     context.reporter.report({
       kind: 'note',

@@ -17,10 +17,11 @@ import { decideOwnVmid, type OverwriteConsent } from '../copy/own-vmid.ts';
 import { applyObservation } from './update-state.ts';
 import { observe } from '../../observe/observe.ts';
 import { observeGuestsFresh, observeGuestFresh } from '../operation/observe-fresh.ts';
-import { stopAt } from '../../decide/gate.ts';
+import { fail, stopAt, stoppingGate } from '../../decide/gate.ts';
 import { otherInstance } from '../../decide/instances.ts';
 import { refuseOtherInstance } from '../operation/current-copy.ts';
 import { withConfirmation } from '../../decide/nodes/simulate-confirmation.ts';
+import { ownBackupOf } from '../operation/own-backup.ts';
 
 /**
  * The decision on a request. `assumedOff`: decides as after a confirmation that this node is off. Throws InputError for
@@ -235,6 +236,9 @@ async function decideAll(
   for (const [guest, request] of failbackRequests)
     prepared.set(guest.name, await withOwnVmid(context, guest, request, observation, consentOf));
   const { busy, pendingCopies } = busyGuests(context);
+  // The move waits for that backup.
+  for (const [{ name }, { mode }] of failbackRequests)
+    if (mode === 'planned' && ownBackupOf(context, name) !== undefined) busy.delete(name);
   return decideBatch(
     { inventory, observation, state, now, busy, pendingCopies },
     new Map([...prepared].map(([name, { request }]) => [name, request])),
@@ -292,6 +296,21 @@ function withVmidAndSettings(
       ...decision.gates.filter((other) => other.gate !== 'target'),
       gate,
     ]);
+  // A node without space for a second copy may have enough once the original is replaced.
+  const target = stoppingGate(decision);
+  if (target?.gate === 'target' && gate?.flip != null) {
+    const both = fail(
+      'target',
+      `${target.evidence}; the guest needs ${gate.evidence}`,
+      [gate.flip, target.flip ?? []].flat().join('; or '),
+    );
+    return stopAt(
+      decision,
+      'blocked',
+      both,
+      decision.gates.map((other) => (other === target ? both : other)),
+    );
+  }
   if (guest === undefined || decision.kind !== 'failover') return decision;
   const copies = copiesOf(guest, observation, state.containers[guest.name]);
   return withDroppedSettings(

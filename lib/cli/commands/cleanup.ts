@@ -29,12 +29,15 @@ import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { observe } from '../../observe/observe.ts';
 import { UsageError } from '../arguments/usage-errors.ts';
+import { checkJobCoverage } from '../../act/backup/job-coverage.ts';
+import { cleanUpTemporaryBackups, type TemporaryBackup } from '../temporary-backups.ts';
 
 interface CleanupArgs extends CommonArgs {
   readonly dryRun: boolean;
   readonly names: readonly string[];
   readonly node: string | undefined;
   readonly now: boolean;
+  readonly backups: boolean;
   readonly vmid: readonly number[] | undefined;
   readonly yes: readonly string[] | undefined;
 }
@@ -82,6 +85,13 @@ export async function runCleanup(args: CleanupArgs, invocation: Invocation): Pro
       if (yes === undefined) await confirm(expected, invocation);
       for (const { execute } of due) await execute().catch(collect);
     }
+    for (const { handleBackups } of cleanups) await handleBackups().catch(collect);
+    if (!args.dryRun)
+      await checkJobCoverage(
+        session,
+        undefined,
+        due.map(({ name }) => name),
+      );
     const results = cleanups.map(({ result }) => result());
     const json = names.length === 1 ? results[0] : results;
     if (args.json && json !== undefined) io.out(toJson(json));
@@ -114,10 +124,12 @@ function isOn(place: Target | null, { cluster, node }: Target): boolean {
 }
 
 interface GuestCleanup {
+  readonly name: string;
   readonly hasWork: boolean;
   /** Why none of the guest's leftovers can be removed. */
   readonly refusal: BlockedError | null;
   readonly execute: () => Promise<void>;
+  readonly handleBackups: () => Promise<void>;
   /** The JSON output. */
   readonly result: () => object;
 }
@@ -148,7 +160,9 @@ async function prepare(session: Session, { guest, on }: Selection, args: Cleanup
   if (isClean) print(`${guest.name}: no old copies to delete`);
   if (hasWork && args.dryRun) print(`would ${cleanupSummary(guest, going, archives)}`);
   let removed: readonly string[] = [];
+  let backups: readonly TemporaryBackup[] = [];
   return {
+    name: guest.name,
     hasWork,
     refusal:
       hasWork || isClean
@@ -169,6 +183,15 @@ async function prepare(session: Session, { guest, on }: Selection, args: Cleanup
         throw new FailedError(`the cleanup of ${guest.name} is incomplete: ${done.failures.join('; ')}`);
       print(cleanupSummary(guest, going, archives, ['deleted', 'released']));
     },
+    handleBackups: async () => {
+      const isSound = plan.gates.every(({ ok, gate }) => ok || gate === 'age');
+      if (!isSound || !(hasWork || args.backups)) return;
+      const gone = rows.filter(({ copy, remove }) => (args.dryRun ? remove : removed.includes(copy)));
+      const left = whole.entries
+        .map(({ old }) => old.vmid)
+        .filter((vmid) => !gone.some((row) => row.vmid === vmid));
+      backups = await cleanUpTemporaryBackups(session, guest, left, args);
+    },
     result: () => ({
       container: guest.name,
       gates: plan.gates,
@@ -178,6 +201,7 @@ async function prepare(session: Session, { guest, on }: Selection, args: Cleanup
         release: archives.length > 0,
         released: !recordedArchives(session.state.read(), guest.name).includes(volid),
       })),
+      ...(args.backups ? { backups } : {}),
     }),
   };
 }

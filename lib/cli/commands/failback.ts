@@ -18,6 +18,7 @@ import { listed } from '../../util/text.ts';
 import type { CommonArgs } from '../directories.ts';
 import { requesterOf, type RequesterArgs } from '../user-name.ts';
 import { executePlan, saveDryRunPlan } from '../move/saved-plans.ts';
+import { ownBackupOf } from '../../act/operation/own-backup.ts';
 
 interface FailbackArgs extends CommonArgs, RequesterArgs {
   readonly plan: string | undefined;
@@ -52,7 +53,7 @@ export async function runFailback(args: FailbackArgs, invocation: Invocation): P
     if (name === undefined || second !== undefined)
       return await several(session, { ...args, names }, consentOf, asker);
     const guest = requireGuest(session.inventory, name);
-    refuseBusy(session, guest);
+    if (ownBackupOf(session, name) === undefined) refuseBusy(session, guest);
     const { decision, home, current } = await decideFailback(session, guest, consentOf);
     if (decision !== null) {
       await confirm(session, [decision], args.dryRun ? null : asker);

@@ -21,6 +21,7 @@ import { listed } from '../../util/text.ts';
 import { parseDuration } from '../../util/units.ts';
 import type { CommonArgs } from '../directories.ts';
 import { requesterOf, type RequesterArgs } from '../user-name.ts';
+import { ownBackupOf } from '../../act/operation/own-backup.ts';
 
 interface FailoverArgs extends CommonArgs, RequesterArgs {
   readonly dryRun: boolean;
@@ -76,7 +77,7 @@ export async function runFailover(args: FailoverArgs, invocation: Invocation): P
       await takeOverWhenFree(session, op);
       return await finishAndPrint(session, op, args.json);
     }
-    refuseBusy(session, guest);
+    if (args.planned !== true || ownBackupOf(session, name) === undefined) refuseBusy(session, guest);
     const request = requestOf(args, guest);
     const {
       decisions: [decision],

@@ -14,6 +14,7 @@ import { toJson } from '../../tell/formats/json.ts';
 import { printOut, printOutcome } from '../terminal/print.ts';
 import type { Session } from '../session.ts';
 import { blockingGate, isFailback } from '../../decide/gate.ts';
+import { waitForOwnBackup } from '../../act/operation/own-backup.ts';
 
 export interface MoveArgs {
   readonly dryRun: boolean;
@@ -85,6 +86,7 @@ export async function moveGuest(
   if (dryRun) return EXIT.unhealthy;
   await confirmIfRunning(decision, args, invocation);
   reporter.report({ kind: 'note', level: 'info', container: null, text });
+  await waitForOwnBackup(session, guest.name);
   return finishAndPrint(session, await beginOperation(session, { guest, decision }), json);
 }
 

@@ -27,17 +27,18 @@ export interface GuestWithCopy {
 interface CoverageGap extends GuestWithCopy {
   readonly job: BackupJob;
   /** The guest's vmid that the job covers. */
-  readonly known: number;
+  readonly known: number | undefined;
 }
 
 /**
  * Finds the copies that no enabled job covers, by guest name. A guest that no job has ever covered is omitted: the
  * failover changed nothing there, and `doctor` reports it. A job's command lists all of its missing copies, since a
- * second command would overwrite what the first one added.
+ * second command would overwrite what the first one added. It leaves out the vmids in `deleted`.
  */
 export function findUncoveredCopies(
   copies: readonly GuestWithCopy[],
   jobs: readonly BackupJob[],
+  deleted: readonly number[] = [],
 ): ReadonlyMap<string, UncoveredCopy> {
   const enabled = jobs.filter((job) => job.enabled);
   const gaps = copies.flatMap((copy) => coverageGapsOf(copy, enabled));
@@ -45,6 +46,7 @@ export function findUncoveredCopies(
     coverageCommand(
       { ...job, storage: job.storage ?? storageInCluster(guest, copy.cluster, guest.backup.storage) },
       gaps.filter((gap) => gap.job === job).map((gap) => gap.copy.vmid),
+      deleted,
     );
   return new Map(
     [...groupBy(gaps, ({ guest }) => guest.name)].map(([name, own]) => [
@@ -54,12 +56,39 @@ export function findUncoveredCopies(
   );
 }
 
+/** The guest's vmids that a job of that cluster lists, but does not back up: deleted, or on another node. */
+export function unusedJobVmids(guest: ProtectedGuest, cluster: string, jobs: readonly BackupJob[]): number[] {
+  return jobs
+    .flatMap(({ vmids, guests }) => vmids.filter((vmid) => !guests.includes(vmid)))
+    .filter(
+      (vmid) => lowestEpochOf(guest, cluster, vmid) !== null || standbyVmids(guest.vmid).includes(vmid),
+    );
+}
+
+/** The reverse, for a job that lists `deleted` vmids. If it also lacks some of the `copies`, it is the same command. */
+export function deletedVmidAdvice(
+  job: BackupJob,
+  deleted: readonly number[],
+  { copies, jobs }: { readonly copies: readonly GuestWithCopy[]; readonly jobs: readonly BackupJob[] },
+): UncoveredCopy {
+  const enabled = jobs.filter((each) => each.enabled);
+  const missing = copies
+    .flatMap((copy) => coverageGapsOf(copy, enabled))
+    .flatMap((gap) => (gap.job === job && job.node === undefined ? [gap.copy.vmid] : []));
+  const gone = job.vmids.filter((vmid) => deleted.includes(vmid));
+  const change = gone.length < job.vmids.length + missing.length ? extendJob(job, missing, deleted) : null;
+  return {
+    what: `the backup job ${job.id} will end with errors because it lists the deleted vmid ${listed(gone.map(String))}`,
+    command: change === null ? `pvesh delete /cluster/backup/${job.id}` : jobCommand(change),
+  };
+}
+
 function gapText(gaps: readonly CoverageGap[], enabled: readonly BackupJob[]): string {
   const [first] = gaps;
   if (first === undefined) return '';
   const { guest, copy, job, known } = first;
   const label = `${guestLabel(copy)}, the current copy of ${guest.name}`;
-  return jobsCovering(copy, enabled).length === 0
+  return known !== undefined && jobsCovering(copy, enabled).length === 0
     ? `no backup job covers ${label}; ${job.id} covers ${guestLabel({ ...copy, vmid: known })}`
     : `${label}, is missing from the backup job ${listed(gaps.map((gap) => gap.job.id))}`;
 }
@@ -89,11 +118,14 @@ function coverageGapOf({ guest, copy }: GuestWithCopy, enabled: readonly BackupJ
   if (jobsCovering(copy, enabled).length > 0) return null;
   const found = enabled.flatMap((job) => {
     const ours = coveredVmids(job).flatMap((covered) => {
-      const epoch = lowestEpochOf(guest, guest.cluster, covered);
+      const epoch = lowestEpochOf(guest, copy.cluster, covered);
       return epoch === null ? [] : [{ vmid: covered, epoch }];
     });
     const known = ours.toSorted((a, b) => a.epoch - b.epoch)[0]?.vmid;
-    return known === undefined ? [] : [{ guest, copy, job, known }];
+    // In another cluster, no job has ever listed the guest.
+    const isSuitable =
+      copy.cluster !== guest.cluster && job.byVmid && writesToBackupStorage(job, guest, copy.cluster);
+    return known !== undefined || isSuitable ? [{ guest, copy, job, known }] : [];
   });
   return found.find(({ job }) => writesToBackupStorage(job, guest, copy.cluster)) ?? found[0] ?? null;
 }
@@ -127,10 +159,10 @@ function coveredVmids({ guests, vmids }: BackupJob): number[] {
   return [...guests, ...vmids];
 }
 
-function coverageCommand(job: BackupJob, vmids: readonly number[]): string {
+function coverageCommand(job: BackupJob, vmids: readonly number[], deleted: readonly number[]): string {
   const change =
     job.node === undefined || isFrequentStorage(job.storage)
-      ? extendJob(job, vmids)
+      ? extendJob(job, vmids, deleted)
       : companionJob(job, vmids);
   if (change !== null) return jobCommand(change);
   if (job.pool !== null) return `pvesh set /pools --poolid ${job.pool} --vms ${vmids.join(',')}`;
@@ -167,9 +199,11 @@ function companionJob(
 export function extendJob(
   { id, vmids, excluded = [] }: BackupJob,
   more: readonly number[],
+  deleted: readonly number[] = [],
 ): JobChange | null {
   const change = (params: JobChange['params']): JobChange => ({ id, isNew: false, params });
-  if (vmids.length > 0) return change({ vmid: [...vmids, ...more].join(',') });
+  if (vmids.length > 0)
+    return change({ vmid: [...vmids.filter((vmid) => !deleted.includes(vmid)), ...more].join(',') });
   if (!more.every((vmid) => excluded.includes(vmid))) return null;
   const others = excluded.filter((vmid) => !more.includes(vmid));
   return change(others.length === 0 ? { delete: 'exclude' } : { exclude: others.join(',') });

@@ -11,6 +11,8 @@ import { externalFailure } from './external-failure.ts';
 import { addressOf } from '../nodes/foreign-responses.ts';
 import { unexpectedResponse } from './responses.ts';
 
+const SSH_PORT = 22;
+
 type Checked = Pick<ProtectedGuest, 'name' | 'checks'>;
 type Context = Parameters<typeof externalFailure>[2] & { readonly observation: Observation };
 
@@ -20,7 +22,7 @@ interface AddressedProbe {
 }
 
 export type FutileMove = { readonly probe: ProbeResult } & (
-  | { readonly cause: 'response' | 'external' | 'filtered' }
+  | { readonly cause: 'response' | 'external' | 'filtered' | 'partial' }
   | { readonly cause: 'address'; readonly checked: string; readonly actual: readonly string[] }
 );
 
@@ -31,11 +33,30 @@ export function whyMoveIsFutile(guest: Checked, current: Copy, context: Context)
   if (unexpected !== null) return { cause: 'response', probe: unexpected };
   const external = externalFailure(guest, probes, context);
   if (external !== null) return { cause: 'external', probe: external };
+  const failed = probes.find(({ ok }) => !ok);
+  if (failed !== undefined && hasWorkingService(guest, probes, failed))
+    return { cause: 'partial', probe: failed };
   const reported = detailOfCopy(context.observation, current)?.reportedIps ?? [];
   const silent = silentAddresses(guest, probes).find(({ address }) => reported.includes(address));
   if (silent !== undefined && !isReachableOnlyElsewhere(silent.address, current, context))
     return { cause: 'filtered', probe: silent.probe };
   return changedAddress(guest, probes, reported);
+}
+
+/** Whether another application works at the failed check's address. Ping and SSH also work in a broken guest. */
+function hasWorkingService(guest: Checked, probes: readonly ProbeResult[], failed: ProbeResult): boolean {
+  const portOf = ({ probe }: ProbeResult): number | null => {
+    const check = guest.checks.find(({ label }) => label === probe);
+    if (check?.kind === 'http')
+      return Number(new URL(check.url).port || (check.url.startsWith('https') ? 443 : 80));
+    return check?.kind === 'tcp' || check?.kind === 'dns' ? check.port : null;
+  };
+  return probes.some(
+    (probe) =>
+      probe.ok &&
+      ![null, SSH_PORT, portOf(failed)].includes(portOf(probe)) &&
+      addressOf(guest, probe) === addressOf(guest, failed),
+  );
 }
 
 /**

@@ -113,7 +113,13 @@ export const GuestState = z.object({
   earlierAttempts: z.array(AbandonedCopy).optional(),
   /** The last check of whether backup and replication jobs cover the current copy. `problem` includes the fix. */
   coverage: z
-    .object({ vmid: z.number().int(), at: z.number(), problem: z.string().nullable() })
+    .object({
+      vmid: z.number().int(),
+      at: z.number(),
+      problem: z.string().nullable(),
+      /** How many copies the guest had. A deletion makes the check due. */
+      copies: z.number().int().optional(),
+    })
     .nullable()
     .default(null),
   /** By `cluster/node/vmid` of a copy: when its node last reported onboot=0. Copies with onboot=1 are absent. */

@@ -15,7 +15,7 @@ import { SYSTEM_AUTHOR } from '../../model/state/empty-state.ts';
 import type { Suspension, GuestState } from '../../model/state/state.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { maintenanceLine } from '../views/brakes.ts';
-import { nodeDownAlert, silentPeerAlert } from './node-down.ts';
+import { nodeDownAlert, oldBackupButton, silentPeerAlert } from './node-down.ts';
 import type { Alert } from './notices.ts';
 import { addTo } from '../../util/lists.ts';
 import { listed } from '../../util/text.ts';
@@ -124,7 +124,9 @@ function nodeDownReasons(
     nodesDown(situation, decisions).flatMap((down) =>
       down.requested.map((decision): [string, AlertReason] => [
         decision.container,
-        decision.action === null ? whyBlocked(decision) : nodeDownAlert(situation, down, decision.action),
+        decision.action === null
+          ? { ...whyBlocked(decision), ...oldBackupButton(down, decision) }
+          : nodeDownAlert(situation, down, decision.action),
       ]),
     ),
   );

@@ -1,7 +1,7 @@
 /** The alert for a failed node whose guests wait for an operator: `pve1 is down (3 guests)`. Pure. */
 import type { NodeDown } from '../../decide/node-down.ts';
 import { mayHaveWrittenUntil } from '../../decide/nodes/unreachable-since.ts';
-import { stoppingGate } from '../../decide/gate.ts';
+import { stoppingGate, tooOldBackup } from '../../decide/gate.ts';
 import type { Decision, FailoverAction } from '../../model/decision.ts';
 import type { Situation } from '../../model/situation.ts';
 import { counted } from '../../util/text.ts';
@@ -34,4 +34,11 @@ export function silentPeerAlert(decision: Decision): Pick<Alert, 'title' | 'repl
     replacesDown: true,
     action: { kind: 'failover', place: stoppingGate(decision)?.confirms ?? '' },
   };
+}
+
+/** The data loss of an old backup can be accepted from the phone. */
+export function oldBackupButton({ cluster, node }: NodeDown, decision: Decision): Pick<Alert, 'action'> {
+  return tooOldBackup(decision) === undefined
+    ? {}
+    : { action: { kind: 'failover', place: `${cluster}/${node}` } };
 }

@@ -83,7 +83,7 @@ export function statusNotes(status: Status, brief = false): string[] {
     ...pauseLines({ paused }, at),
     ...leftInventory.map(({ text }) => text),
     ...(status[INTERNAL]?.unprotected ?? []),
-    ...notCovered.map(({ text }) => text),
+    ...new Set(notCovered.map(({ text }) => text)),
     ...(status[INTERNAL]?.instances?.lines ?? []),
     ...homeNotes(homeIsBack, where),
     ...status.keptArchives.map(

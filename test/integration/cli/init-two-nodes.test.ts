@@ -139,6 +139,7 @@ test('without backup storages, init prints the commands for both, and changes no
     output,
     /On pve1, [^]*pvesm add pbs pbs-pve1 --server 10\.0\.0\.11 .*\n.*ssh root@10\.0\.1\.11 sh$/m,
   );
+  assert.match(output, /prune-job create .* --max-depth 0/);
   assert.deepEqual(await contentOf('pve1'), { jobs: ['local'], users: ['root@pam'] });
   assert.ok(!existsSync(dir));
 });
@@ -238,4 +239,19 @@ test('a guest that is added later gets the other node as a target, and the whole
     [`${dir}/pve1-2.yaml`, 'protect', ['pbs-pve2', 'pbs-pve1'], 'proxwarden'],
   );
   assert.match(output, /To give pve2 this inventory/);
+  assert.doesNotMatch(`${output}${(await run('audit web')).output}`, /unreachable|not\s+polled/);
+});
+
+test('two empty backup servers are not one, although their datastores have the same name', async (t) => {
+  const { run, folder, labs } = twoNodes(t, { ...HOME, pve1: { ...HOME.pve1, jobs: [] } }, 'pve1');
+  for (const lab of labs.all) {
+    const handle = lab.handle.bind(lab);
+    lab.handle = async (...call) => {
+      const response = await handle(...call);
+      return { ...response, body: response.body.replaceAll(/"datastore":"on-pve\d"/g, '"datastore":"same"') };
+    };
+  }
+  const { code, output } = await run(`init --token-file ${folder}/pve1.token`, operator());
+  assert.equal(code, EXIT.ok);
+  assert.doesNotMatch(output, /same\s+vmids/);
 });

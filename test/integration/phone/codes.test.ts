@@ -44,9 +44,13 @@ test('a code counts once, for ten minutes, and on its own target', () => {
     ['phone', NOW - 3_600_000],
     ['other', NOW],
   ] as const)
-    assert.deepEqual(consumeReplies(openQuestion(), { target, replies: [MOVE], now }), []);
+    assert.deepEqual(consumeReplies(openQuestion(), { target, replies: [MOVE], now }).accepted, []);
   const questions = openQuestion();
-  const accepted = consumeReplies(questions, { target: 'phone', replies: [MOVE, MOVE, CYCLE], now: NOW + 1 });
+  const { accepted } = consumeReplies(questions, {
+    target: 'phone',
+    replies: [MOVE, MOVE, CYCLE],
+    now: NOW + 1,
+  });
   assert.deepEqual([accepted.map(({ choice }) => choice.kind), questions.codes], [['failover'], []]);
 });
 
@@ -72,4 +76,12 @@ test('the address of a button has no credentials', () => {
     siblingUrl('https://me:pw@ntfy.invalid/push/alerts/?auth=abc', 'reply'),
     'https://ntfy.invalid/push/reply',
   );
+});
+
+test('a press during another request for that node is returned, so that it gets an answer', () => {
+  const questions = openQuestion();
+  consumeReplies(questions, { target: 'phone', replies: [MOVE], now: NOW });
+  questions.codes = openQuestion().codes;
+  const { accepted, refused } = consumeReplies(questions, { target: 'phone', replies: [CYCLE], now: NOW });
+  assert.deepEqual([accepted, refused.map(({ choice }) => choice.kind)], [[], ['power-cycle']]);
 });

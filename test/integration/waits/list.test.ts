@@ -61,6 +61,7 @@ const deadline = (limit: string, ...tests: readonly string[]): Listed => ({
 
 const WAITS: Readonly<Record<string, Listed>> = {
   'lib/act/backup/backup-queue.ts': poll('three hours', SCENARIOS),
+  'lib/act/operation/own-backup.ts': poll('three hours', SCENARIOS),
   'lib/act/operation/guest-lock.ts': poll('half an hour in a failover, otherwise three minutes', SCENARIOS),
   'lib/act/failover/archive-original.ts': poll('15 min for the backup server’s verification', SCENARIOS),
   'lib/act/failover/preflight.ts': poll('the last five seconds of a grace period', SCENARIOS),

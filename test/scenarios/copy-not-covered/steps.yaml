@@ -17,4 +17,4 @@
 - expect not said /no backup job/
 - job nightly covers 101,102,300
 - run failover db --planned --to pve3
-- 'expect said /no backup job covers CT 1000102/'
+- 'expect said /--vmid 101,102,300,1000101,1000102/'

@@ -95,7 +95,7 @@ export class Rules {
     if (vmid !== undefined && this.#isOld(runner, Number(vmid)))
       this.#cleaned.add(placeOf({ vmid, node: owner }));
     const [, volid] = /^DELETE .*\/content\/([^?]+)/.exec(call) ?? [];
-    if (volid !== undefined && runner.command.startsWith('backup prune'))
+    if (volid !== undefined && /^backup prune|^cleanup .*--backups/.test(runner.command))
       this.pruned(decodeURIComponent(volid));
     // A node that fails at this very moment is no violation.
     if (at?.power === 'on' && at.network === 'up' && !at.quorate)

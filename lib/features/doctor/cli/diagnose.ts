@@ -12,6 +12,7 @@ import { readStandbys } from '../../../state/standbys.ts';
 import { openState } from '../../../state/store.ts';
 import type { Invocation } from '../../../cli/command.ts';
 import { connectCluster } from '../../../cli/connect.ts';
+import { clustersOf } from '../../../decide/copies/clusters-and-vmids.ts';
 
 export interface DiagnosisInput {
   readonly inventory: Inventory;
@@ -34,7 +35,9 @@ export async function runDiagnosis(
       ? Object.keys(inventory.clusters)
       : [
           ...(cluster === undefined ? [] : [cluster]),
-          ...[...only].flatMap((name) => inventory.guests[name]?.cluster ?? []),
+          ...Object.values(inventory.guests).flatMap((guest) =>
+            only.has(guest.name) ? clustersOf(guest, undefined) : [],
+          ),
         ],
   );
   const access = new Map<string, ClusterAccess>();

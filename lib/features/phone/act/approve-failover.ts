@@ -16,7 +16,7 @@ import { decideFresh } from './situation.ts';
 export async function approveFailover(
   context: ActContext,
   request: PhoneRequest,
-  { basis, moves }: Extract<Choice, { readonly kind: 'failover' }>,
+  { basis, moves, acceptsOld }: Extract<Choice, { readonly kind: 'failover' }>,
 ): Promise<readonly Decision[]> {
   const { place, acceptedAt } = request;
   const at = parseNodeKey(place);
@@ -28,7 +28,7 @@ export async function approveFailover(
   const names = left.map(({ guest }) => guest);
   const isUnplugged = basis === 'unplugged';
   const { decisions } = await decideFresh(context, request, (situation) =>
-    decideMoves(situation, at, names, isUnplugged),
+    decideMoves(situation, at, names, { isUnplugged, acceptsOld }),
   );
   const fresh = movesOf(decisions);
   for (const { guest, from, backup } of left) {

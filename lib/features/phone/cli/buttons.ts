@@ -4,15 +4,20 @@ import { parseNodeKey } from '../../../model/cluster/node-key.ts';
 import type { Button } from '../../../tell/notify/message.ts';
 import { registerSecret } from '../../../util/redact.ts';
 import { hashOf } from '../decide/codes.ts';
-import { isPhoneTarget, RANDOM_BYTES, REPLY_PREFIX, siblingUrl, type PhoneTarget } from '../model/channel.ts';
+import {
+  isPhoneTarget,
+  MAX_BUTTONS,
+  RANDOM_BYTES,
+  REPLY_PREFIX,
+  siblingUrl,
+  type PhoneTarget,
+} from '../model/channel.ts';
 import type { Choice } from '../model/questions.ts';
 import { updateQuestions } from '../state/questions.ts';
 import { labelOf } from '../tell/messages.ts';
 import { topicUrlOf } from '../tell/ntfy.ts';
 import { outageOf } from '../../../decide/nodes/confirmed-off.ts';
 
-/** ntfy refuses a message with more. */
-const MAX_BUTTONS = 3;
 /** Each failed delivery leaves a code behind. */
 const MAX_CODES = 60;
 

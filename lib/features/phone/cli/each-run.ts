@@ -99,15 +99,20 @@ async function readReplies(session: Session, target: PhoneTarget): Promise<void>
   const url = siblingUrl(topicUrlOf(target, runtime.env), topic.name);
   const replies = await pollReplies(target, { url, after: topic.after }, runtime, signal);
   const now = runtime.clock.now();
-  const accepted = updateQuestions(session, (questions) => {
+  const presses = updateQuestions(session, (questions) => {
     const own = questions.replyTopics[name];
-    if (own?.name !== topic.name) return [];
+    if (own?.name !== topic.name) return null;
     own.limited = replies === 'limited' ? own.limited + 1 : 0;
-    if (replies === 'limited') return [];
+    if (replies === 'limited') return null;
     own.after = replies.last ?? own.after;
     return consumeReplies(questions, { target: name, replies: replies.texts, now });
   });
-  for (const request of accepted.filter(({ choice }) => choice.kind !== 'review')) {
+  if (presses === null) return;
+  for (const offer of presses.refused) {
+    const text = 'An earlier request for this node is still in progress. You are notified of its result.';
+    announce(session, offer, { title: 'request not accepted', text, asksAgain: false });
+  }
+  for (const request of presses.accepted.filter(({ choice }) => choice.kind !== 'review')) {
     const label = labelOf(request.choice, parseNodeKey(request.place).node);
     const text = `"${label}" was pressed on ${name}. ProxWarden checks all preconditions again, and then acts.`;
     announce(session, request, { title: 'request accepted', text, asksAgain: false });

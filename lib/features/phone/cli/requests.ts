@@ -15,7 +15,7 @@ import { powerCycle } from '../act/power-cycle.ts';
 import { decideFresh, guestsOn } from '../act/situation.ts';
 import { reviewNode } from '../decide/choices.ts';
 import { phoneTargets } from '../model/channel.ts';
-import type { PhoneRequest } from '../model/questions.ts';
+import type { Offer, PhoneRequest } from '../model/questions.ts';
 import { updateQuestions } from '../state/questions.ts';
 import { announcement, questionOf } from '../tell/messages.ts';
 import { createButtons } from './buttons.ts';
@@ -41,7 +41,7 @@ export function isAbandoned({ runtime }: Session, { lease }: PhoneRequest): bool
 /** Notifies all targets, and records the message in the history. */
 export function announce(
   { notifier, reporter, runtime }: Session,
-  request: PhoneRequest,
+  request: Offer,
   content: Pick<Notice, 'title' | 'text' | 'next'> & { readonly asksAgain: boolean },
 ): void {
   const notice = announcement(request, { ...content, at: runtime.clock.now() });

@@ -21,12 +21,20 @@ import type { Target } from '../../../model/inventory/inventory.ts';
 import type { Situation } from '../../../model/situation.ts';
 import type { ApprovedMove, Choice, FailoverBasis } from '../model/questions.ts';
 import { whySuspended } from './codes.ts';
+import { stoppingGate, tooOldBackup } from '../../../decide/gate.ts';
+import { MAX_BUTTONS } from '../model/channel.ts';
 
 export interface NodeSituation extends Situation {
   readonly busy: ReadonlyMap<string, string>;
   readonly pendingCopies: readonly PendingCopy[];
   /** A failover or a rehearsal is in progress, from any node. */
   readonly isFailoverRunning: boolean;
+}
+
+/** What a button adds to a plain `failover`. */
+interface Consent {
+  readonly isUnplugged?: boolean;
+  readonly acceptsOld?: true | undefined;
 }
 
 export interface Review {
@@ -45,26 +53,55 @@ export function reviewNode(situation: NodeSituation, at: Target): Review {
   const names = guestsDownOn(assess(inventory, observation, state), observation, at, state)
     .map(({ name }) => name)
     .filter((name) => inventoryGate(inventory, name) === null);
-  const plain = decideMoves(situation, at, names, false);
+  const usual = reviewMoves(situation, at, names, {});
+  const withOld = usual.decisions.some(tooOldBackup)
+    ? reviewMoves(situation, at, names, { acceptsOld: true })
+    : usual;
+  const movesMore = movesOf(withOld.decisions).length > movesOf(usual.decisions).length;
+  const choices = withStarts(
+    [...usual.choices, ...(movesMore ? withOld.choices.slice(0, 1) : [])],
+    situation,
+    at,
+  );
+  const mayCycle = names.length > 0 && choices.length < MAX_BUTTONS && mayPowerCycle(situation, at);
+  return {
+    decisions: withOld.decisions,
+    choices: mayCycle ? [{ kind: 'power-cycle' }, ...choices] : choices,
+  };
+}
+
+function reviewMoves(
+  situation: NodeSituation,
+  at: Target,
+  names: readonly string[],
+  consent: Pick<Consent, 'acceptsOld'>,
+): Review {
+  const plain = decideMoves(situation, at, names, consent);
   const isNeeded = plain.some(({ gates }) =>
     gates.some(({ confirms }) => confirms === `${at.cluster}/${at.node}`),
   );
-  const confirmed = isNeeded ? decideMoves(situation, at, names, true) : plain;
+  const confirmed = isNeeded ? decideMoves(situation, at, names, { ...consent, isUnplugged: true }) : plain;
   const [now, afterConfirmation] = [movesOf(plain), movesOf(confirmed)];
   const choices: Choice[] = [];
-  if (names.length > 0 && mayPowerCycle(situation, at)) choices.push({ kind: 'power-cycle' });
   if (afterConfirmation.length > now.length)
-    choices.push({ kind: 'failover', basis: 'unplugged', moves: afterConfirmation });
-  if (now.length > 0) choices.push({ kind: 'failover', basis: basisOf(plain), moves: now });
-  return { decisions: confirmed, choices: withStarts(choices, situation, at) };
+    choices.push({ kind: 'failover', basis: 'unplugged', moves: afterConfirmation, ...consent });
+  if (now.length > 0) choices.push({ kind: 'failover', basis: basisOf(plain), moves: now, ...consent });
+  return { decisions: confirmed, choices };
 }
 
 /** The guests of this instance's node that wait for proof that `at`, the other node of its mutual pair, is off. */
 export function guestsAwaiting(situation: NodeSituation, at: Target): string[] {
   if (ownPeer(situation.inventory)?.cluster !== at.cluster) return [];
-  return decide(situation)
-    .filter(isAwaitingPeer)
-    .map(({ container }) => container);
+  return (
+    decide(situation)
+      // An operator who knows that the node is off need not wait for its boot.
+      .filter(
+        (decision) =>
+          isAwaitingPeer(decision) ||
+          (decision.kind === 'wait' && stoppingGate(decision)?.gate === 'clusters'),
+      )
+      .map(({ container }) => container)
+  );
 }
 
 /** What can supply that proof; null: nothing that a button could do. */
@@ -92,15 +129,25 @@ export function decideMoves(
   situation: NodeSituation,
   at: Target,
   names: readonly string[],
-  isUnplugged: boolean,
+  { isUnplugged = false, acceptsOld }: Consent,
 ): Decision[] {
   const confirmed: Observation | null =
     isUnplugged && wouldAcceptConfirmation(situation, at) ? withConfirmation(situation, at) : null;
-  const requests = names.map((container): [string, FailoverRequest] => [
-    container,
-    { container, mode: 'by-hand' },
-  ]);
-  return decideBatch({ ...situation, observation: confirmed ?? situation.observation }, new Map(requests));
+  const decideOn = (requests: readonly FailoverRequest[]): Decision[] =>
+    decideBatch(
+      { ...situation, observation: confirmed ?? situation.observation },
+      new Map(requests.map((request) => [request.container, request])),
+    );
+  const decisions = decideOn(names.map((container) => ({ container, mode: 'by-hand' })));
+  return acceptsOld === true
+    ? decideOn(
+        decisions.map((first) => ({
+          container: first.container,
+          mode: 'by-hand',
+          backup: tooOldBackup(first),
+        })),
+      )
+    : decisions;
 }
 
 export function movesOf(decisions: readonly Decision[]): ApprovedMove[] {

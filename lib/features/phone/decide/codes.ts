@@ -43,8 +43,8 @@ export function whySuspended(choice: Choice, place: string, { paused, maintenanc
 }
 
 /**
- * Turns the replies that are valid codes of this target into requests, and returns those. All other text is ignored. A
- * decision uses up all codes of its node, and a review all but the other Review buttons.
+ * Turns the replies that are valid codes of this target into requests, unless their node already has one. All other
+ * text is ignored. A decision uses up all codes of its node, and a review all but the other Review buttons.
  */
 export function consumeReplies(
   questions: Questions,
@@ -53,8 +53,9 @@ export function consumeReplies(
     replies,
     now,
   }: { readonly target: string; readonly replies: readonly string[]; readonly now: number },
-): PhoneRequest[] {
+): { readonly accepted: PhoneRequest[]; readonly refused: Offer[] } {
   const accepted: PhoneRequest[] = [];
+  const refused: Offer[] = [];
   for (const hash of replies.map(hashOf)) {
     const code = questions.codes.find((open) => open.hash === hash && open.target === target);
     if (code === undefined || isExpired(code, now)) continue;
@@ -63,12 +64,15 @@ export function consumeReplies(
       other !== code &&
       (other.place !== code.place || (code.choice.kind === 'review' && other.choice.kind === 'review'));
     questions.codes = questions.codes.filter(isKept);
-    if (questions.requests.some(({ place }) => place === code.place)) continue;
+    if (questions.requests.some(({ place }) => place === code.place)) {
+      refused.push(offer);
+      continue;
+    }
     const request = { ...offer, acceptedAt: now, lease: null, starts: 0, startedAt: 0, mayBeOff: false };
     questions.requests.push(request);
     accepted.push(request);
   }
-  return accepted;
+  return { accepted, refused };
 }
 
 /** The interval doubles with each poll that the server has rate-limited. */

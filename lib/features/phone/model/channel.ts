@@ -15,6 +15,8 @@ export function phoneTargets({ to }: Pick<NotifyConfig, 'to'>): PhoneTarget[] {
 export const REPLY_PREFIX = 'pw-reply-';
 /** 128 bits, for codes and for the names of topics. */
 export const RANDOM_BYTES = 16;
+/** ntfy refuses a message with more. */
+export const MAX_BUTTONS = 3;
 const MIN_TOPIC_LENGTH = 24;
 
 /** Whether a topic's name is long and varied enough to serve as a password. */

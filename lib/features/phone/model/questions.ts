@@ -26,6 +26,8 @@ export const Choice = z.discriminatedUnion('kind', [
     moves: z.array(ApprovedMove),
     /** In a mutual pair: the guests of this node that the same proof starts. There may be no moves then. */
     starts: z.array(z.string()).optional(),
+    /** Some of the backups are older than `backup.maxAge`. */
+    acceptsOld: z.literal(true).optional(),
     /** The alternative to a button with moves: the failed node's guests stay down. */
     declinesMoves: z.literal(true).optional(),
   }),

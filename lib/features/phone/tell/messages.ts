@@ -30,12 +30,13 @@ export function labelOf(choice: Choice, node: string): string {
     choice.moves.map(({ guest }) => guest),
     3,
   );
-  return {
+  const label = {
     fence: `Power off ${node} and ${choice.moves.length === 0 ? 'start guests' : 'fail over'}`,
     proven: `Fail over ${guests}`,
     unplugged: `${node}'s power cord is pulled`,
     unreachable: `Fail over ${guests}, risking two copies`,
   }[choice.basis];
+  return choice.acceptsOld === true ? `${label}, accept old backup` : label;
 }
 
 /** The answer to Review: the evidence, the cost of a failover, and what each button means. */
@@ -137,7 +138,8 @@ function guestLine(
   const lostMs = mayHaveWrittenUntil(state, inventory, action.from, now) - (action.backupAt ?? now);
   const estimate = estimator.wayBack(action, null);
   const takes = estimate === null ? '' : ` in about ${formatSpan(estimate.restoreMs + estimate.answerMs)},`;
-  return `${container} moves to ${action.target.node}${takes} and loses ${formatSpan(lostMs)} of data.`;
+  const isOld = lostMs > (inventory.guests[container]?.backup.maxAgeMs ?? Infinity);
+  return `${container} moves to ${action.target.node}${takes} and loses ${formatSpan(lostMs)} of data${isOld ? ', if you accept its old backup (backup.maxAge)' : ''}.`;
 }
 
 /** A message for all targets. With `asksAgain`, it has a new Review button wherever buttons are enabled. */

@@ -15,6 +15,8 @@ import { callNtfy, pollReplies, topicUrlOf } from './ntfy.ts';
 
 /** An operator is waiting, and ntfy's rate limit refills at this pace. */
 const POLL_INTERVAL_MS = 5_000;
+/** A server with `cache-batch-timeout`, such as ntfy.sh, stores a message some time after it has accepted it. */
+const READ_BACK_DELAYS_MS = [0, 1_500, 3_000, 6_000];
 export const PRESS_WITHIN_MS = 120_000;
 
 /** Posts what a button would post, and reads it back. Throws FailedError and InputError. */
@@ -41,17 +43,22 @@ export async function testReplyPath(
       `the server refuses their reply (HTTP ${status})`,
       `on the server, run \`ntfy access everyone '${REPLY_PREFIX}*' write-only\``,
     );
-  const replies = await pollReplies(target, { url, after: null }, runtime, signal).catch((error: unknown) => {
-    if (!(error instanceof FailedError)) throw error;
-    throw refuse(
-      error.message,
-      `on the server, run \`ntfy access USER '${REPLY_PREFIX}*' read-write\` for the user of the token`,
+  for (const delayMs of READ_BACK_DELAYS_MS) {
+    if (delayMs > 0) await waitingFor('the server to store the reply', runtime.clock.sleep(delayMs, signal));
+    const replies = await pollReplies(target, { url, after: null }, runtime, signal).catch(
+      (error: unknown) => {
+        if (!(error instanceof FailedError)) throw error;
+        throw refuse(
+          error.message,
+          `on the server, run \`ntfy access USER '${REPLY_PREFIX}*' read-write\` for the user of the token`,
+        );
+      },
     );
-  });
-  if (replies === 'limited')
-    throw refuse('the server limits the rate of requests', 'try again in five minutes');
-  if (!replies.texts.includes(body))
-    throw refuse('the server does not keep their reply', 'enable its message cache');
+    if (replies === 'limited')
+      throw refuse('the server limits the rate of requests', 'try again in five minutes');
+    if (replies.texts.includes(body)) return;
+  }
+  throw refuse('the server does not keep their reply', 'enable its message cache');
 }
 
 /** Sends a message with a button, and returns whether that was pressed in time. Throws FailedError and InputError. */

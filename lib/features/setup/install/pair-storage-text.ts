@@ -109,7 +109,7 @@ function newServer(host: Member, client: Member, members: Members): Instruction 
     commands: [
       'apt install -y proxmox-backup-server </dev/null',
       `${manager} datastore create ${DATASTORE} ${DATASTORE_PATH} --gc-schedule daily`,
-      `${manager} prune-job create ${DATASTORE} --store ${DATASTORE} --schedule daily --keep-last 3 --keep-daily 7 --keep-weekly 4`,
+      `${manager} prune-job create ${DATASTORE} --store ${DATASTORE} --schedule daily --keep-last 3 --keep-daily 7 --keep-weekly 4 --max-depth 0`,
       'PW=$(openssl rand -hex 24)',
       'FP=$(openssl x509 -in /etc/proxmox-backup/proxy.pem -noout -fingerprint -sha256 | cut -d= -f2)',
       `${manager} user create ${SERVER_USER} --password $PW`,

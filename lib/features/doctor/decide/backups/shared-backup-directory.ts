@@ -2,10 +2,12 @@
  * Finds clusters or stand-alone nodes that write backups of the same vmid into one directory. Proxmox VE prunes by
  * vmid, so each would delete the other's backups. Pure.
  */
+import { isIP } from 'node:net';
 import type { GuestKind } from '../../../../model/cluster/guest-kind.ts';
 import type { BackupView, StorageDefinition } from '../../../../model/cluster/storage.ts';
 import { archiveOf } from '../../../../model/cluster/volid.ts';
 import { listed, shellWord } from '../../../../util/text.ts';
+import { isLocalhost } from '../../../../util/address.ts';
 
 /** A backup storage as one cluster uses it. */
 export interface BackupDirectory {
@@ -38,11 +40,19 @@ export function conflictsOf(own: BackupDirectory, all: readonly BackupDirectory[
 function isSameDirectory(a: BackupDirectory, b: BackupDirectory): boolean {
   const [location, other] = [a.storage.location, b.storage.location];
   const isSamePath = location.directory === other.directory;
-  if (location.server !== undefined && location.server === other.server) return isSamePath;
-  if (a.backups.length + b.backups.length === 0) return isSamePath && a.storage.shared && b.storage.shared;
+  if (location.server !== undefined && location.server === other.server)
+    return isSamePath && !isLocalhost(location.server);
+  if (a.backups.length + b.backups.length === 0)
+    return isSamePath && a.storage.shared && b.storage.shared && mayBeSameServer(location, other);
   const key = ({ volid, size }: BackupView): string => `${archiveOf(volid)} ${size}`;
   const archives = new Set(a.backups.map(key));
   return b.backups.some((backup) => archives.has(key(backup)));
+}
+
+function mayBeSameServer(a: StorageDefinition['location'], b: StorageDefinition['location']): boolean {
+  const [own, other] = [a, b].map(({ pbs }) => pbs?.fingerprint?.toLowerCase());
+  if (own !== undefined && other !== undefined) return own === other;
+  return [a, b].some(({ server = '' }) => isIP(server) === 0);
 }
 
 export function conflictText({ cluster }: BackupDirectory, conflicts: readonly DirectoryConflict[]): string {

@@ -1,0 +1,35 @@
+/** Lets a planned move wait for a backup that ProxWarden is making of the guest. */
+import type { Operation } from '../../model/operation.ts';
+import { livenessOf } from '../../state/lock/owner.ts';
+import { waitingFor } from '../../util/waits.ts';
+import type { ActContext } from './context.ts';
+
+const POLL_INTERVAL_MS = 2_000;
+const WAIT_MAX_MS = 3 * 3_600_000;
+
+function isBackingUp({ kind, steps }: Operation): boolean {
+  return kind === 'backup' || kind === 'prune' || steps.some(({ name }) => name === 'backup copy');
+}
+
+/** The guest's running backup, which may be the last part of its failover. One without a process would never end. */
+export function ownBackupOf({ operations, runtime }: ActContext, guest: string): Operation | undefined {
+  const liveness = runtime.runner?.liveness ?? livenessOf;
+  return operations
+    .running()
+    .find((op) => op.container === guest && isBackingUp(op) && liveness(op.lease) !== 'dead');
+}
+
+/** Also returns when the time is up. The move is then refused because the guest is busy. */
+export async function waitForOwnBackup(context: ActContext, guest: string): Promise<void> {
+  const { runtime, reporter, signal } = context;
+  for (let ms = 0; ms < WAIT_MAX_MS && ownBackupOf(context, guest) !== undefined; ms += POLL_INTERVAL_MS) {
+    if (ms === 0)
+      reporter.report({
+        kind: 'note',
+        level: 'info',
+        container: guest,
+        text: 'waiting for its backup to finish',
+      });
+    await waitingFor(`the backup of ${guest}`, runtime.clock.sleep(POLL_INTERVAL_MS, signal));
+  }
+}

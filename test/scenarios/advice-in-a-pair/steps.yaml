@@ -1,0 +1,25 @@
+- default output
+- cron on pve2 pve1, 2 times
+- join
+- kill pve2
+- as pve1
+- cron 3
+- run failover --node pve2 --confirm-off pve2 --yes
+- expect said /nightly --vmid 101,10000102` on pve1/
+- job nightly covers 101,10000102
+- wait 2h
+- crash 101
+- cron 4
+- expect said /`pct start 101` on pve1/
+- start 101 by hand
+- revive pve2
+- wait 1m
+- cron on pve2 pve1, 2 times
+- join
+- as pve1
+- run failback db --original-vmid
+- as pve2
+- cron
+- run cleanup db --now --backups --yes db
+- expect said /nightly --vmid 101` on pve1/
+- expect 0 backups of 10000102

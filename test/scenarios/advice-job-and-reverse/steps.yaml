@@ -1,0 +1,30 @@
+- default output
+- cron
+- run failover web --planned --yes
+- run failover db --planned --yes
+- run status
+- expect not said /--vmid 101,102,1000101`/
+- expect said /--vmid 101,102,1000101,1000102`/
+- job nightly covers 101,102,1000101,1000102
+- run failback --node pve1 --yes
+- cron
+- run cleanup web --backups --yes web
+- expect 2 backups of 1000101
+- run cleanup web --now --yes web
+- expect said /--vmid 101,102,1000102`/
+- expect said /`proxwarden cleanup web --backups --yes web`/
+- expect 2 backups of 1000101
+- run cleanup web --backups --yes web
+- expect 0 backups of 1000101
+- expect 3 backups of 101
+- destroy 1000102 by hand
+- cron
+- expect said /--vmid 101,102`/
+- answer yes
+- run cleanup db --backups
+- expect 0 backups of 1000102
+- job nightly covers 101,102
+- wait 15m
+- cron
+- run status
+- expect not said /pvesh/

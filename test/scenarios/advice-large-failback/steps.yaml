@@ -1,0 +1,14 @@
+- default output
+- cron
+- kill pve1
+- cron 3
+- run failover --node pve1 --confirm-off pve1 --yes
+- revive pve1
+- wait 40s
+- cron 2
+- run failback web
+- expect said /`proxwarden failback web --original-vmid`/
+- run failback web --original-vmid
+- expect said /`proxwarden failback web --accept-loss unverified`/
+- run failback web --accept-loss unverified
+- expect running web on pve1

@@ -1,0 +1,15 @@
+- default output
+- cron
+- run backup web &
+- wait 1s
+- run failover web --planned --yes
+- expect exit 0
+- join
+- run failover db --planned --yes
+- run backup web &
+- wait 1s
+- run failback --node pve1 --yes
+- expect exit 0
+- join
+- expect running web on pve1
+- expect running db on pve1

@@ -1,0 +1,18 @@
+cluster: home
+api: $three-nodes
+notify:
+  to:
+    - email:
+        { server: 'smtp://10.0.0.25:25', plaintext: true, from: proxwarden@example.org, to: anna@example.org }
+canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
+nodes:
+  pve1:
+    fence: [manual]
+defaults:
+  backup: { storage: nas }
+  failover: { auto: true, restoreStorage: local }
+guests:
+  web:
+    vmid: 101
+    nodes: [pve2]
+    checks: [http: 'http://10.0.0.101/', http: 'http://10.0.0.101:3000/', http: 'http://10.0.0.101:8080/']

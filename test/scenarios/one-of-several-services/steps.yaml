@@ -1,0 +1,8 @@
+- cron 2
+- at 10.0.0.101:3000 refused
+- 'after /POST .*101.status.(shutdown|stop)/: at 10.0.0.101:3000 lab'
+- 'after /POST .*101.status.start/: at 10.0.0.101:3000 refused'
+- cron 12
+- expect decision of web is blocked answers
+- expect copies web 1
+- expect 1 calls of /status.start/

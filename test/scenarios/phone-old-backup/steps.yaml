@@ -1,0 +1,25 @@
+- cron
+- kill pve1
+- cron 4
+- run pause --for 1h
+- press /Review/
+- cron
+- join
+- expect phone /paused/
+- run unpause
+- press /Review/
+- cron
+- join
+- expect phone /web moves to .* loses 2 d.*maxAge/
+- press /pulled$/
+- cron
+- join
+- expect nothing runs of web
+- cron 4
+- press /Review/
+- cron
+- join
+- press /old backup/
+- cron
+- join
+- expect running web on pve2
