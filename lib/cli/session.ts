@@ -181,6 +181,7 @@ export async function openSession(
   const notifier = createNotifier({
     host: own === null ? undefined : memberName(inventory, own.cluster),
     targets: args.dryRun === true ? [] : inventory.notify.to,
+    progress: () => ({ state: state.read(), running: operations.running(), now: runtime.clock.now() }),
     outbox: openOutbox(state.dir, { clock: runtime.clock }),
     runtime,
   });

@@ -74,6 +74,8 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
     0,
     ...Object.values(inventory.guests).map((c) => countLifetimeMs(c, state.recentRuns)),
   );
+  // Before the first poll, the rows already show that there was none.
+  const stale = lookedAt > 0 && staleAfterMs > 0 && now - lookedAt > staleAfterMs;
   const nodes = nodeRows({ inventory, state, observation, only, now });
   const busy = new Set(cut.map(({ container }) => container));
   const ended = operations.list().operations.filter((o) => o.status !== 'running' && isSelected(o.container));
@@ -83,11 +85,12 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
     at: now,
     lastRunAt: state.lastRunAt,
     lookedAt,
-    // Before the first poll, the rows already show that there was none.
-    stale: lookedAt > 0 && staleAfterMs > 0 && now - lookedAt > staleAfterMs,
+    stale,
     needs: requiredActions(state, busy, only),
     nodes,
-    containers: statusRows(inventory, state, observation, cut, now).filter((r) => isSelected(r.container)),
+    containers: statusRows(inventory, state, observation, cut, now)
+      .filter((r) => isSelected(r.container))
+      .map((r) => (stale && r.verdict === 'healthy' ? { ...r, verdict: 'unknown' } : r)),
     leftInventory: only === undefined ? leftInventory(inventory, state) : [],
     notCovered: Object.keys(inventory.guests).flatMap((container) => {
       const text = state.containers[container]?.coverage?.problem ?? null;

@@ -37,6 +37,12 @@ export function whyNoInstance({ mutual }: Pick<Inventory, 'mutual'>): string | n
   return `this host is neither ${first} nor ${second}, so it acts on no guest of that mutual pair; a node is recognized by its host name, or by the address in api.endpoints if both have the same`;
 }
 
+/** How long this node of a mutual pair has been up; 0: its API does not respond yet. Infinity: there is no such pair. */
+export function ownUptimeMs(inventory: Pick<Inventory, 'mutual'>, { clusters }: Observation): number {
+  const own = ownNode(inventory);
+  return own === null ? Infinity : (clusters[own.cluster]?.nodes[0]?.uptimeSeconds ?? 0) * 1000;
+}
+
 export function instanceNoteOf(observation: Observation, copy: Copy): InstanceNote | null {
   return parseInstanceNote(detailOfCopy(observation, copy)?.description ?? '', copy.cluster);
 }

@@ -80,6 +80,8 @@ export interface StorageSpec {
   readonly path: string;
   readonly content: readonly string[];
   readonly shared?: boolean;
+  /** Each node has its own content, although the storage is marked as shared. */
+  readonly separate?: boolean | undefined;
   readonly nodes?: readonly string[];
   readonly sizeMiB?: number;
   /** For a zfspool: a VM's disk takes only the space that it uses. Default: its whole size is reserved. */

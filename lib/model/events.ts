@@ -4,6 +4,7 @@
  */
 import type { Decision, Verdict } from './decision.ts';
 import type { Operation } from './operation.ts';
+import type { Ending } from './step-names.ts';
 import type { INTERNAL } from './internal.ts';
 
 export type Event =
@@ -117,7 +118,7 @@ export type Event =
       readonly container: string;
       readonly status: Operation['status'];
       readonly text: string;
-      readonly [INTERNAL]?: { readonly statusLabel: string };
+      readonly [INTERNAL]?: Ending;
       /** The next step for the operator. */
       readonly next?: string | undefined;
       /** As for the start of the operation. */

@@ -1,5 +1,6 @@
 /** How steps and operations are displayed. Journals and JSON keep the stored names, which later runs look for. */
 import type { Operation } from './operation.ts';
+import { isWarning } from './step-note.ts';
 
 /** Labels by stored name. A step that is not listed is displayed under its stored name. */
 export const STEP_LABELS: ReadonlyMap<string, string> = new Map(
@@ -82,4 +83,23 @@ export function statusLabel(op: Pick<Operation, 'kind' | 'status' | 'steps'>): s
   const isInPlace = op.kind === 'start' || op.kind === 'restart';
   const stillFails = op.steps.some(({ name, status }) => name === 'verify' && status === 'failed');
   return op.status === 'cancelled' && isInPlace && stillFails ? 'did not help' : op.status;
+}
+
+/** What decides how the end of an operation is reported. */
+export interface Ending {
+  readonly statusLabel: string;
+  readonly hasWarning?: boolean;
+  /** How long the guest had been up again. */
+  readonly upForMs?: number;
+  /** The guest had been reported as down. */
+  readonly wasDown?: boolean;
+}
+
+export function endingOf(op: Operation): Ending {
+  return {
+    statusLabel: statusLabel(op),
+    hasWarning: op.steps.some(isWarning),
+    upForMs: op.endedAt === null ? 0 : op.endedAt - (op.data.verifiedAt ?? op.endedAt),
+    wasDown: op.data.downSince !== undefined,
+  };
 }

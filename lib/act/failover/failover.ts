@@ -151,7 +151,11 @@ export async function runFailover(
   if (otherwise === null && action.stopped === undefined && !wasVerified)
     await recordServiceUp(
       context,
-      `running on ${copy.node} as ${guestLabel(copy)}; its backup is in progress`,
+      [
+        `running on ${copy.node} as ${guestLabel(copy)}; its backup is in progress`,
+        ...replicaNotes(context, action),
+        ...vmidAdvice(context, action, copy),
+      ].join('; '),
     );
   const warnings = [...(await runFinalSteps(context, copy)), ...replicaNotes(context, action)];
   if (otherwise !== null)

@@ -11,7 +11,7 @@ import { endOperation, hasBegun, hasTakenOver, isRollbackOfFailure } from '../..
 import type { OperationOutcome } from './outcome.ts';
 import type { OperationContext } from './steps.ts';
 import { INTERNAL } from '../../model/internal.ts';
-import { statusLabel } from '../../model/step-names.ts';
+import { endingOf } from '../../model/step-names.ts';
 
 /** The kinds of operation that succeed only if the service passes its checks. */
 const VERIFIED_KINDS: ReadonlySet<Operation['kind']> = new Set(['failover', 'start', 'restart']);
@@ -39,7 +39,7 @@ export async function finishOperation(context: OperationContext, outcome: Operat
     failback: op.data.failback,
     container: op.container,
     status: outcome.status,
-    [INTERNAL]: { statusLabel: statusLabel(op) },
+    [INTERNAL]: endingOf(op),
     text: outcome.text,
     next: outcome.next,
     since: op.data.detectedAt,

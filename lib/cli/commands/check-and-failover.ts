@@ -194,7 +194,8 @@ async function oneRun(
   const ran =
     args.dryRun || only !== undefined ? seen : { ...seen, state: await features.dailyCheck(session, seen) };
   // A run that polls only some guests knows nothing about the alerts of the others.
-  const untold = args.dryRun || only !== undefined ? [] : await sendAlerts(session, ran);
+  const untold =
+    args.dryRun || only !== undefined ? [] : await sendAlerts(session, ran, session.operations.running());
   const left = await handOver(handed, args, invocation);
   if (!args.dryRun && only === undefined) {
     unnoted.push(...(await session.saveLastValid()));

@@ -360,6 +360,7 @@ export const State = z.object({
           key: z.string(),
           title: z.string().default('ProxWarden requires action'),
           text: z.string(),
+          guests: z.array(z.string()).optional(),
         }),
       ),
       /** The outcome for each guest if its node fails, as `doctor` reports it; absent: not checked yet. */
@@ -381,6 +382,8 @@ export const State = z.object({
         next: z.string().optional(),
         /** For a broken inventory: identifies the error, whatever its wording. */
         fingerprint: z.string().optional(),
+        /** What the alert covers, such as guests. */
+        parts: z.array(z.string()).optional(),
         /** The condition has ended, but the guest has not recovered. The entry only prevents a second notification. */
         dormant: z.literal(true).optional(),
       }),

@@ -1,21 +1,24 @@
-/** Derives the alerts from a run's result: everything that requires operator action. Pure. */
-import { sightTitle } from '../views/sight-title.ts';
+/**
+ * Derives the current conditions from a run's result. They are stored as `needs`, the one list behind the alerts,
+ * `status` and the status page. Pure.
+ */
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { guestsInErrorState } from '../../act/exit-code.ts';
 import { powerOnAdvice, poweredOffTime } from '../../decide/nodes/switched-off.ts';
 import { repeatedOutagesText } from '../../decide/health/outages.ts';
-import { hasConnectivity } from '../../decide/health/connectivity.ts';
 import { nodesDown } from '../../decide/node-down.ts';
 import { isAwaitingPeer } from '../../decide/nodes/silent-peer.ts';
 import { bootOrder } from '../../decide/nodes/boot-order.ts';
 import { hasMisreported } from '../../decide/nodes/wrong-plug.ts';
-import { LONG_SUSPENSION_MS, pauseText } from '../../decide/suspensions.ts';
 import type { Decision } from '../../model/decision.ts';
-import { SYSTEM_AUTHOR } from '../../model/state/empty-state.ts';
-import type { Suspension, GuestState } from '../../model/state/state.ts';
+import type { GuestState } from '../../model/state/state.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
-import { maintenanceLine } from '../views/brakes.ts';
 import { nodeDownAlert, oldBackupButton, silentPeerAlert } from './node-down.ts';
+import { withDowntime } from './downtime-alerts.ts';
+import { ALERT_DELAY_MS, visibilityAlerts } from './visibility-alerts.ts';
+import { pauseAlerts } from './pause-alerts.ts';
+import { dailyCheckAlerts, jobAlerts } from './protection-alerts.ts';
+import type { Operation } from '../../model/operation.ts';
 import type { Alert } from './notices.ts';
 import { addTo } from '../../util/lists.ts';
 import { listed } from '../../util/text.ts';
@@ -24,12 +27,8 @@ import { INTERNAL } from '../../model/internal.ts';
 import { isBeingPowerCycled } from '../../decide/proof/power-cycle.ts';
 import { lowStorages } from '../../decide/target/low-space.ts';
 import { isLeftToPeer } from '../../decide/instances.ts';
-import { memberName, ownNode, peerOf } from '../../model/inventory/mutual.ts';
+import { ownNode } from '../../model/inventory/mutual.ts';
 
-/** Brief network problems resolve on their own, so they are reported only after this time. */
-const ALERT_DELAY_MS = 600_000;
-/** A switch restarts within this time, and a run per minute alerts in its second poll. */
-const QUORUM_ALERT_DELAY_MS = 45_000;
 /** How long a guest's move may wait for another backup before an alert is sent. */
 const BUSY_ALERT_DELAY_MS = 300_000;
 const DAY_MS = 86_400_000;
@@ -39,8 +38,13 @@ const WEEK_MS = 7 * DAY_MS;
  * The alerts of a full run at `now`. A guest that is down keeps one alert even if the obstacle changes: the text names
  * the current obstacle, and the reminders continue.
  */
-export function alertsOf(result: RunResult, inventory: Inventory, now: number): Alert[] {
-  return [
+export function alertsOf(
+  result: RunResult,
+  inventory: Inventory,
+  now: number,
+  running: readonly Operation[] = [],
+): Alert[] {
+  const alerts = [
     ...guestAlerts(result, inventory, now),
     ...bootOrderAlerts(result),
     ...visibilityAlerts(result, inventory),
@@ -49,12 +53,14 @@ export function alertsOf(result: RunResult, inventory: Inventory, now: number): 
     ...lowSpaceAlerts(result, inventory),
     ...pauseAlerts(result, inventory, now),
     ...dailyCheckAlerts(result),
+    ...jobAlerts(result, running, now),
   ];
+  return withDowntime(alerts, result, { inventory, running, now });
 }
 
-/** Whether `status` lists the alert. The other alerts are visible in its tables. */
+/** Whether `status` lists the alert at its top. The other alerts are visible in its tables and notes. */
 export function isShownInStatus(key: string): boolean {
-  return key.startsWith('container ') || key === 'sight';
+  return /^(container|down|sight|ahead|again|space|distrusted)( |$)/.test(key);
 }
 
 /** Why a guest is not protected, and the operator's next step. */
@@ -87,6 +93,9 @@ function guestAlerts(result: RunResult, inventory: Inventory, now: number): Aler
       container,
       title: `${container} requires action`,
       ...all[0],
+      // The failure of its node is news, even if the guest already has an alert.
+      parts: all.flatMap(({ action }) => action?.place ?? []),
+      joins: 'outage' as const,
       text: all.map(({ text }) => text).join('; '),
       ...(next === undefined ? {} : { next }),
       delayMs: Math.min(...all.map(({ delayMs = 0 }) => delayMs)),
@@ -182,64 +191,6 @@ function bootOrderAlerts({ state, observation }: RunResult): Alert[] {
   });
 }
 
-/** One alert for loss of visibility, whether a cluster is unreachable or the observation is inconclusive. */
-function visibilityAlerts(
-  { state, problems: all, decisions, observation }: RunResult,
-  inventory: Inventory,
-): Alert[] {
-  // If the surviving node of a two-node cluster lacks something, each blocked guest already has an alert with the fix.
-  const general = all.filter(
-    ({ container, cluster }) => container === undefined && !isReportedByPeer(inventory, observation, cluster),
-  );
-  const problems = general.filter(
-    ({ cluster }) =>
-      cluster === undefined ||
-      observation.clusters[cluster]?.leftAlone === undefined ||
-      !decisions.some(
-        (decision) =>
-          decision.kind === 'blocked' &&
-          decision.current?.cluster === cluster &&
-          stoppingGate(decision)?.gate === 'quorum',
-      ),
-  );
-  // A cluster without quorum has a separate message.
-  const isExplained = all.length > 0 && hasConnectivity(observation);
-  const texts = [
-    ...(state.inconclusive === null || isExplained
-      ? []
-      : ['no service is reachable; check the network of the ProxWarden host']),
-    ...problems.map(({ text }) => text),
-  ];
-  const next = problems.find((problem) => problem.next !== undefined)?.next;
-  const blind = state.inconclusive !== null || problems.some(({ kind }) => kind === 'sight');
-  const title = blind ? sightTitle(state, observation) : 'ProxWarden requires action';
-  return texts.length === 0
-    ? []
-    : [
-        {
-          key: 'sight',
-          container: null,
-          title,
-          text: texts.join('; '),
-          ...(next === undefined ? {} : { next }),
-          delayMs: problems.some(({ urgent }) => urgent === true) ? QUORUM_ALERT_DELAY_MS : ALERT_DELAY_MS,
-        },
-      ];
-}
-
-/** In a mutual pair, an API that is down is reported from the other node, which sees that too. */
-function isReportedByPeer(
-  inventory: Inventory,
-  { clusters }: RunResult['observation'],
-  cluster = '',
-): boolean {
-  return (
-    cluster === ownNode(inventory)?.cluster &&
-    clusters[peerOf(inventory, cluster)?.cluster ?? '']?.via != null &&
-    clusters[cluster]?.endpoints.every(({ failure }) => failure === 'network') === true
-  );
-}
-
 /**
  * Alerts for nodes that ProxWarden powered off. Their guests are safe elsewhere, and the node stays off until an
  * operator has investigated the failure.
@@ -263,6 +214,7 @@ function poweredOffAlerts(
               text: 'ProxWarden fenced the node after it failed',
               next: `find the cause of the failure, then ${powerOnAdvice(inventory, { cluster, node })}`,
               reminderMs: DAY_MS,
+              joins: 'move',
             },
           ];
     }),
@@ -299,66 +251,4 @@ function lowSpaceAlerts({ observation, state }: RunResult, inventory: Inventory)
       }),
     );
   });
-}
-
-/**
- * Alerts for pauses and maintenance. Whoever set one may have forgotten it after a day. One without an end time is
- * reported early, so that other operators know of it.
- */
-function pauseAlerts(
-  { state: { paused, maintenance }, observation }: RunResult,
-  inventory: Inventory,
-  now: number,
-): Alert[] {
-  const own = ownNode(inventory);
-  const forgotten = { delayMs: LONG_SUSPENSION_MS, reminderMs: LONG_SUSPENSION_MS };
-  const patience = ({ until }: Suspension) =>
-    until === null ? { ...forgotten, delayMs: ALERT_DELAY_MS } : forgotten;
-  const ofProxmox = Object.values(observation.clusters).flatMap(({ cluster, nodes }) =>
-    nodes.flatMap((node) => (node.maintenance === true ? [{ cluster, name: node.name }] : [])),
-  );
-  return [
-    ...(paused === null
-      ? []
-      : [
-          {
-            key: 'paused',
-            container: null,
-            title:
-              own === null
-                ? 'ProxWarden is paused, no guest is protected'
-                : `ProxWarden is paused on ${memberName(inventory, own.cluster)}`,
-            text: pauseText(paused, now),
-            next: 'to resume, run `proxwarden unpause`',
-            // No delay if ProxWarden paused itself, because no operator knows of that pause.
-            ...(paused.by === SYSTEM_AUTHOR ? {} : patience(paused)),
-          },
-        ]),
-    ...Object.entries(maintenance).map(([name, brake]) => ({
-      key: `maintenance ${name}`,
-      container: name.includes('/') ? null : name,
-      title: `${name.includes('/') ? `node ${name}` : name} is in maintenance`,
-      text: maintenanceLine(name, brake, now),
-      ...patience(brake),
-    })),
-    ...ofProxmox.map(({ cluster, name }) => ({
-      key: `maintenance mode ${cluster}/${name}`,
-      container: null,
-      title: `node ${name} is in maintenance mode`,
-      text: 'guests on this node are not failed over',
-      next: `to end it, run \`ha-manager crm-command node-maintenance disable ${name}\``,
-      ...forgotten,
-    })),
-  ];
-}
-
-/** Alerts from the daily check: everything is running, but some guests would not survive the next node failure. */
-function dailyCheckAlerts({ state }: RunResult): Alert[] {
-  return (state.ahead?.found ?? []).map(({ key, title, text }) => ({
-    key: `ahead ${key}`,
-    container: null,
-    title,
-    text,
-    reminderMs: WEEK_MS,
-  }));
 }

@@ -3,10 +3,7 @@
  * separately only if the failover takes long to finish.
  */
 import type { Clock } from '../../util/clock.ts';
-import type { Notice } from './notices.ts';
-
-/** Long enough to back up a small copy. */
-const DELAY_MS = 60_000;
+import { UP_DELAY_MS, type Notice } from './notices.ts';
 
 const OVER = new Error('the operation has ended');
 
@@ -27,7 +24,7 @@ export function createDelayedNotices(clock: Clock, send: (notice: Notice) => voi
     hold(operation, notice) {
       const ended = new AbortController();
       held.set(operation, ended);
-      void clock.sleep(DELAY_MS, ended.signal).then(
+      void clock.sleep(UP_DELAY_MS, ended.signal).then(
         () => send(notice),
         () => undefined,
       );

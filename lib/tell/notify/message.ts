@@ -1,6 +1,12 @@
 /** Composes a message and adapts it to each service. Pure. */
 import { formatStamp } from '../../util/units.ts';
-import { groupDetails, groupHeadline, groupMessages, type MessageGroup } from '../progress/group-messages.ts';
+import {
+  RESOLVED,
+  groupDetails,
+  groupHeadline,
+  groupMessages,
+  type MessageGroup,
+} from '../progress/group-messages.ts';
 import type { Notice } from './notices.ts';
 import { getOwn } from '../../util/lists.ts';
 
@@ -44,7 +50,7 @@ const RANK = { info: 0, warning: 1, urgent: 2 } as const;
  * notice.
  */
 export function composeMessage(notices: readonly Notice[]): Message {
-  const inOrder = withoutRepeats(notices).toSorted((a, b) => a.at - b.at);
+  const inOrder = withCommonTitles(withoutRepeats(notices).toSorted((a, b) => a.at - b.at));
   const [first] = inOrder.toSorted((a, b) => RANK[b.urgency] - RANK[a.urgency]);
   if (first === undefined) throw new Error('bug: a message without notices');
   const groups = groupMessages(inOrder);
@@ -69,17 +75,33 @@ export function withHost(message: Message, host: string): Message {
   return hasCommand ? { ...message, text: `${message.text}\nRun proxwarden on ${host}.` } : message;
 }
 
+/** The guests of a failed node may be reported in different polls. The last title counts them all. */
+function withCommonTitles(inOrder: readonly Notice[]): Notice[] {
+  const placeOf = ({ replacesDown, action }: Notice): string | undefined =>
+    replacesDown === true ? action?.place : undefined;
+  return inOrder.map((notice) => {
+    const last = inOrder.findLast((other) => other.at > notice.at && placeOf(other) === placeOf(notice));
+    return last === undefined || placeOf(last) === undefined ? notice : { ...notice, title: last.title };
+  });
+}
+
 /** Drops redundant notices. For example, a guest that is up again needs no second "Resolved". */
 function withoutRepeats(notices: readonly Notice[]): readonly Notice[] {
   const up = new Set(notices.flatMap(({ topic, container }) => (topic === 'up' ? [container] : [])));
+  const moved = new Set(notices.flatMap(({ topic, container }) => (topic === 'failover' ? [container] : [])));
   const reported = new Set(
     notices.flatMap(({ replacesDown, container }) => (replacesDown === true ? [container] : [])),
   );
   const returned = new Set(notices.flatMap(({ topic, title }) => (topic === 'returned' ? [title] : [])));
-  return notices.filter(({ topic, urgency, container, title }) => {
+  const repeated = new Set(notices.map(({ repeats }) => repeats));
+  return notices.filter(({ key, topic, urgency, container, title, follows }) => {
+    if (repeated.has(key)) return false;
     if (topic === 'down') return !reported.has(container);
     if (topic !== 'needs-person' || urgency !== 'info') return true;
-    return container === null ? !returned.has(title) : !up.has(container);
+    if (follows === 'failover' && moved.has(container)) return false;
+    return container === null
+      ? !returned.has(title) && !returned.has(`${RESOLVED}${title}`)
+      : !up.has(container);
   });
 }
 

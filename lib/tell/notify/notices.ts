@@ -1,18 +1,14 @@
-/** Builds the notifications for state transitions and for alerts. Pure. */
+/** Builds the notifications for state transitions. Pure. */
 import * as z from 'zod';
 import type { Topic } from '../../model/inventory/notify.ts';
-import type { State } from '../../model/state/state.ts';
 import type { Operation } from '../../model/operation.ts';
 import { failoverCost } from '../../decide/times/cost.ts';
 import { startedText } from '../../decide/times/estimates.ts';
-import { measuredIntervalMs } from '../../decide/health/poll-rate.ts';
-import { formatDuration, formatMoment, formatSince } from '../../util/units.ts';
+import { formatDuration, formatMoment } from '../../util/units.ts';
 import type { Event } from '../../model/events.ts';
-import { getOwn } from '../../util/lists.ts';
 import { RESOLVED } from '../progress/group-messages.ts';
-import { failbackAdvice, nodeIsBackTitle, resolutionOf } from './resolved.ts';
 import { INTERNAL } from '../../model/internal.ts';
-import { statusLabel } from '../../model/step-names.ts';
+import { endingOf } from '../../model/step-names.ts';
 
 export const Notice = z.object({
   /** Deduplication key: each fact is reported once. */
@@ -37,8 +33,17 @@ export const Notice = z.object({
   action: z.object({ kind: z.literal('failover'), place: z.string() }).optional(),
   /** Sent to every target, whatever its topics. */
   toAll: z.literal(true).optional(),
+  /** A notice of this topic reports the same event, so its subscribers get no separate message (bundling.ts). */
+  follows: z.enum(['down', 'failover', 'needs-person']).optional(),
+  /** The key of a notice that reports the same. If that one was queued, this one follows it. */
+  repeats: z.string().optional(),
+  /** The event whose other notices this one waits for. */
+  joins: z.enum(['outage', 'move', 'backups', 'recovery', 'return']).optional(),
 });
 export type Notice = z.infer<typeof Notice>;
+
+/** How long the notice that a guest is up waits for the end of its failover: long enough to back up a small copy. */
+export const UP_DELAY_MS = 60_000;
 
 type Urgency = Notice['urgency'];
 
@@ -47,11 +52,16 @@ export function noticeOf(event: Event, at: number): Notice | null {
   switch (event.kind) {
     case 'availability': {
       const { container, down, reason, since, lastedMs, failedOver } = event;
-      if (down) return createNotice(at, 'down', 'warning', container, `${container} is down`, reason);
+      if (down)
+        return {
+          ...createNotice(at, 'down', 'warning', container, `${container} is down`, reason),
+          joins: 'outage',
+        };
       const from = since === null ? '' : ` (from ${formatMoment(since, at)})`;
       const text = lastedMs === null ? '' : `Downtime: ${formatDuration(lastedMs)}${from}.`;
       return {
         ...createNotice(at, 'up', 'info', container, `${RESOLVED}${container} is up`, text),
+        joins: 'recovery',
         ...(failedOver === true ? { unless: 'failover' } : {}),
       };
     }
@@ -73,6 +83,7 @@ export function noticeOf(event: Event, at: number): Notice | null {
           `${text}${costText(event, at)}`,
         ),
         key: `${operation} answers`,
+        joins: 'move',
       };
     }
     case 'reconciled':
@@ -101,6 +112,14 @@ export function noticeOf(event: Event, at: number): Notice | null {
   }
 }
 
+export function nodeIsBackTitle(node: string): string {
+  return `${node} is back online`;
+}
+
+export function failbackAdvice(guest: string): string {
+  return `to move back to the home node, run \`proxwarden failback ${guest}\``;
+}
+
 function reconciledNotice(
   { container, text, oldCopy }: Extract<Event, { kind: 'reconciled' }>,
   at: number,
@@ -118,7 +137,7 @@ function reconciledNotice(
       ...advice,
     };
   const title = wasAway ? `${RESOLVED}${nodeIsBackTitle(node)}` : `${container}: old copy kept stopped`;
-  return { ...notice('info', title, `${old} stays stopped`), ...advice };
+  return { ...notice('info', title, `${old} stays stopped`), ...advice, joins: 'return' };
 }
 
 /** Rebuilds an operation's notices from its journal. An uninterrupted run has already sent them. */
@@ -140,7 +159,7 @@ export function noticesOfOperation(op: Operation): Notice[] {
             failback: op.data.failback,
             backupAt: op.data.backupAt,
             status: op.status,
-            [INTERNAL]: { statusLabel: statusLabel(op) },
+            [INTERNAL]: endingOf(op),
             text,
           },
           op.endedAt ?? op.createdAt,
@@ -164,6 +183,7 @@ function startedNotice(event: Pick<Ended, 'operation' | 'container' | 'since' | 
     ...createNotice(at, 'failover', 'warning', event.container, title, event.text),
     key: `${event.operation} started`,
     ...ofOutage(event, 'started'),
+    ...(event.since == null ? {} : { follows: 'down' }),
   };
 }
 
@@ -196,9 +216,20 @@ function endedNotice(event: Ended, at: number): Notice | null {
       `${text}${costText(event, at)}`,
     ),
     key: `${operation} ended`,
+    ...(status === 'done' ? bundlingOfSuccess(event) : {}),
     ...(status === 'cancelled' ? ofOutage(event, `called off: ${text}`) : {}),
     ...(next === undefined ? {} : { next }),
   };
+}
+
+function bundlingOfSuccess(event: Ended): Pick<Notice, 'joins' | 'follows' | 'repeats'> {
+  const { hasWarning = true, upForMs = 0, wasDown = true } = event[INTERNAL] ?? {};
+  if (event.of === 'failover')
+    return hasWarning || event.next !== undefined
+      ? { joins: upForMs < UP_DELAY_MS ? 'move' : 'backups' }
+      : { joins: 'move', repeats: `${event.operation} answers` };
+  // The start after a boot ends no outage.
+  return event.of === 'start' && !wasDown ? { follows: 'down' } : { joins: 'recovery' };
 }
 
 /** Describes the downtime and data loss of a failover, as a suffix for its message. */
@@ -212,7 +243,7 @@ function costText(
   return `. Downtime: ${formatDuration(outageMs)}.${loss}`;
 }
 
-function createNotice(
+export function createNotice(
   at: number,
   topic: Topic,
   urgency: Urgency,
@@ -223,13 +254,7 @@ function createNotice(
   return { key: `${at} ${topic} ${container ?? ''} ${title}`, at, topic, urgency, container, title, text };
 }
 
-const HOUR_MS = 3_600_000;
-const DAY_MS = 24 * HOUR_MS;
-/** The first and the longest interval between reminders. */
-const URGENT = { firstMs: 4 * HOUR_MS, lastMs: DAY_MS } as const;
-const MAX_REMINDER_MS = 30 * DAY_MS;
-
-interface AlertContent {
+export interface AlertContent extends Pick<Notice, 'follows' | 'joins'> {
   readonly container: string | null;
   /** A few words. */
   readonly title: string;
@@ -246,6 +271,8 @@ export interface Alert extends AlertContent {
   readonly key: string;
   /** For a broken inventory: identifies the error, whatever its wording. */
   readonly fingerprint?: string;
+  /** What the alert covers, such as guests. It is sent again as soon as it covers more. */
+  readonly parts?: string[] | undefined;
   /** How long to wait before notifying, because some problems resolve on their own. Default: no delay. */
   readonly delayMs?: number;
   /**
@@ -253,94 +280,4 @@ export interface Alert extends AlertContent {
    * time. Without it, the alert is urgent.
    */
   readonly reminderMs?: number;
-}
-
-interface FoldInput {
-  readonly now: number;
-  /** The reminder interval for urgent alerts; null: it grows from 4 hours to 1 day. */
-  readonly repeatMs: number | null;
-  /**
-   * Guests that are not healthy. If such a guest's alert disappears, its failure count may only have been reset, so the
-   * alert is kept and nothing is sent.
-   */
-  readonly unsettled: ReadonlySet<string>;
-  /** The healthy guests, and the online nodes as `cluster/node`. */
-  readonly up?: ReadonlySet<string>;
-}
-
-/**
- * Compares this run's alerts with the previous run's record (`known`). Returns the new record, and notices for alerts
- * that are new, due for a reminder, or resolved.
- */
-export function reconcileAlerts(
-  known: State['needs'],
-  needs: readonly Alert[],
-  { now, repeatMs, unsettled, up = new Set() }: FoldInput,
-): { readonly ledger: State['needs']; readonly notices: readonly Notice[] } {
-  const ledger: State['needs'] = {};
-  const notices: Notice[] = [];
-  const addNotice = (
-    key: string,
-    urgency: Urgency,
-    { container, title, text, next, replacesDown, action }: AlertContent,
-  ): void =>
-    void notices.push({
-      ...createNotice(now, 'needs-person', urgency, container, title, text),
-      key,
-      ...(next === undefined ? {} : { next }),
-      ...(replacesDown === undefined ? {} : { replacesDown }),
-      ...(action === undefined ? {} : { action }),
-    });
-  for (const { key, delayMs = 0, reminderMs, replacesDown, action, ...content } of needs) {
-    const earlier = getOwn(known, key);
-    // The earlier condition has ended, and this is another one, such as the failure of the guest's new node.
-    const before = earlier?.dormant === true && earlier.title !== content.title ? undefined : earlier;
-    // If the clock was set back, restart the timer.
-    const since = Math.min(before?.since ?? now, now);
-    const toldAt = before?.toldAt == null ? null : Math.min(before.toldAt, now);
-    const due =
-      toldAt === null
-        ? now - since >= delayMs
-        : now - toldAt >= reminderInterval(toldAt - since, reminderMs, repeatMs);
-    const lasts = toldAt === null ? '' : ` (for ${formatSince(since, now)})`;
-    if (due)
-      addNotice(`${key} ${now}`, reminderMs === undefined ? 'urgent' : 'warning', {
-        ...content,
-        ...(replacesDown === undefined ? {} : { replacesDown }),
-        action,
-        title: `${content.title}${lasts}`,
-      });
-    ledger[key] = { since, toldAt: due ? now : toldAt, ...content };
-  }
-  const open = needs.map(({ key }) => key);
-  for (const [key, entry] of Object.entries(known)) {
-    const { toldAt, container, title } = entry;
-    if (toldAt === null || Object.hasOwn(ledger, key)) continue;
-    if (container !== null && unsettled.has(container)) {
-      ledger[key] = { ...entry, dormant: true };
-      continue;
-    }
-    addNotice(`${key} over ${now}`, 'info', { container, ...resolutionOf(key, title, { up, open }) });
-  }
-  return { ledger, notices };
-}
-
-/**
- * The notice after a day or more without a run, which could not be reported at the time. `runs`: the times of the
- * latest runs.
- */
-export function noticeOfGap(runs: readonly number[]): Notice[] {
-  const [before, now] = runs.slice(-2);
-  if (before === undefined || now === undefined) return [];
-  const gapMs = now - before;
-  if (gapMs < Math.max(DAY_MS, 2 * (measuredIntervalMs(runs) ?? 0))) return [];
-  const title = `ProxWarden is running again after a gap of ${formatDuration(gapMs)}`;
-  const text = `no guest was monitored or protected between ${formatMoment(before, now)} and now`;
-  return [createNotice(now, 'needs-person', 'warning', null, title, text)];
-}
-
-/** The time until the next reminder: the alert's age at the last reminder (`lastedMs`), clamped to the limits. */
-function reminderInterval(lastedMs: number, reminderMs: number | undefined, repeatMs: number | null): number {
-  if (reminderMs !== undefined) return Math.min(Math.max(reminderMs, lastedMs), MAX_REMINDER_MS);
-  return repeatMs ?? Math.min(Math.max(URGENT.firstMs, lastedMs), URGENT.lastMs);
 }

@@ -10,6 +10,7 @@ import { deliver, type DeliverRuntime } from './deliver.ts';
 import { composeMessage, withHost, type Button, type Message } from './message.ts';
 import type { Notice } from './notices.ts';
 import { waitingFor } from '../../util/waits.ts';
+import { isEventOpen, type Progress } from './bundling.ts';
 
 const TEXT_MAX = 2000;
 
@@ -33,10 +34,12 @@ export interface NotifierDeps {
   readonly outbox: OutboxStore;
   /** Where the commands in a message are to be run. Default: this host's name. */
   readonly host?: string | undefined;
+  /** Reads what is still under way. Without it, no notice waits for others. */
+  readonly progress?: () => Progress;
   readonly runtime: DeliverRuntime & Pick<Runtime, 'runner'>;
 }
 
-export function createNotifier({ targets, outbox, host, runtime }: NotifierDeps): Notifier {
+export function createNotifier({ targets, outbox, host, progress, runtime }: NotifierDeps): Notifier {
   const failures: string[] = [];
   let last: Promise<void> = Promise.resolve();
 
@@ -55,9 +58,24 @@ export function createNotifier({ targets, outbox, host, runtime }: NotifierDeps)
     }
   }
 
+  /** Reads the progress at most once, and only if a notice could wait. */
+  function openEvents(): (notice: Notice) => boolean {
+    let known: Progress | undefined;
+    return (notice) => {
+      if (progress === undefined || notice.joins === undefined) return false;
+      try {
+        return isEventOpen(notice, (known ??= progress()));
+      } catch (error) {
+        rethrowUnlessExpected(error, undefined);
+        failures.push(error.message);
+        return false;
+      }
+    };
+  }
+
   async function flushNow(signal: AbortSignal | undefined): Promise<void> {
     if (targets.length === 0) return;
-    const due = outbox.take(targets);
+    const due = outbox.take(targets, openEvents());
     await Promise.all(
       targets.map(async (target) => {
         const own = due.filter((entry) => entry.target === target.name);

@@ -10,6 +10,7 @@ import { Notice } from './notices.ts';
 import { isOnClusterFs } from '../../state/directory/pmxcfs.ts';
 import { DurableJson } from '../../state/durable.ts';
 import { withLockSync } from '../../state/lock/lock.ts';
+import { bundle } from './bundling.ts';
 
 /** A run has this long to send a message. After that another run may try. */
 const CLAIM_MS = 60_000;
@@ -46,8 +47,11 @@ export interface OutboxStore {
   waiting(): readonly OutboxEntry[];
   /** Queues notices durably for each subscribed target, skipping known ones. */
   add(notices: readonly Notice[], targets: readonly NotifyTarget[]): void;
-  /** Claims the due messages for a minute, so that no other run sends them. Drops messages for removed targets. */
-  take(targets: readonly NotifyTarget[]): readonly OutboxEntry[];
+  /**
+   * Claims the due messages for a minute, so that no other run sends them. Drops messages for removed targets.
+   * `isOpen`: whether a notice waits for the rest of its event.
+   */
+  take(targets: readonly NotifyTarget[], isOpen?: (notice: Notice) => boolean): readonly OutboxEntry[];
   /** Records the result of claimed messages: null if sent, otherwise the error. Returns the abandoned messages. */
   settle(taken: readonly OutboxEntry[], failure: string | null): readonly OutboxEntry[];
 }
@@ -79,7 +83,10 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
     add(notices, targets) {
       if (notices.length === 0) return;
       change((outbox) => {
-        for (const notice of notices) {
+        for (const given of notices) {
+          const notice: Notice = outbox.known.includes(given.repeats ?? '')
+            ? { ...given, follows: 'failover' }
+            : given;
           const { key, outage = key } = notice;
           const isKnown = outbox.known.includes(key) || outbox.known.includes(outage);
           outbox.known.push(...[...new Set([key, outage])].filter((id) => !outbox.known.includes(id)));
@@ -92,7 +99,7 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
         for (const { name } of targets) outbox.waiting = withoutTooMany(outbox.waiting, name);
       });
     },
-    take(targets) {
+    take(targets, isOpen = () => false) {
       const now = clock.now();
       const names = new Set(targets.map((target) => target.name));
       // Most runs have nothing to send, and need neither the lock nor a write.
@@ -103,8 +110,22 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
         const due = outbox.waiting.filter(
           ({ notBefore }) => notBefore <= now || notBefore > now + (RETRY_DELAYS_MS.at(-1) ?? 0),
         );
-        for (const entry of due) entry.notBefore = now + CLAIM_MS;
-        return structuredClone(due);
+        return targets.flatMap((target) => {
+          const { send, drop } = bundle(
+            target,
+            due.filter((entry) => entry.target === target.name),
+            isOpen,
+          );
+          outbox.waiting = outbox.waiting.filter((entry) => !drop.includes(entry));
+          // A resolution must not arrive before the alert that is waiting for its retry.
+          const hasNews = send.some(({ attempts }) => attempts === 0);
+          const taken = outbox.waiting.filter(
+            (entry) =>
+              send.includes(entry) || (hasNews && entry.target === target.name && entry.failure !== null),
+          );
+          for (const entry of taken) entry.notBefore = now + CLAIM_MS;
+          return structuredClone(taken);
+        });
       });
     },
     settle(taken, failure) {

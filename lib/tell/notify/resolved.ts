@@ -1,7 +1,9 @@
 /** Describes what is true once an alert has ended. It goes by the alert's key, which is the same in all versions. Pure. */
 import { RESOLVED } from '../progress/group-messages.ts';
+import { listed } from '../../util/text.ts';
+import { failbackAdvice, nodeIsBackTitle, type Notice } from './notices.ts';
 
-export interface Resolution {
+export interface Resolution extends Pick<Notice, 'follows' | 'joins'> {
   readonly title: string;
   readonly text: string;
   readonly next?: string;
@@ -10,44 +12,69 @@ export interface Resolution {
 export interface Present {
   /** The healthy guests, and the online nodes as `cluster/node`. */
   readonly up: ReadonlySet<string>;
+  /** The guests that are not healthy, although nobody has stopped them. */
+  readonly down: readonly string[];
+  /** When each guest was last failed over or back. */
+  readonly movedAt: ReadonlyMap<string, number>;
+  /** A node has just returned from a failover, which was reported. */
+  readonly hasNodeReturned: boolean;
   /** The keys of the alerts that remain. */
   readonly open: readonly string[];
 }
 
-export function nodeIsBackTitle(node: string): string {
-  return `${node} is back online`;
-}
-
-export function failbackAdvice(guest: string): string {
-  return `to move back to the home node, run \`proxwarden failback ${guest}\``;
-}
-
-/** `title`: the alert's stored title. */
-export function resolutionOf(key: string, title: string, { up, open }: Present): Resolution {
+export function resolutionOf(
+  { key, title, toldAt }: { readonly key: string; readonly title: string; readonly toldAt: number },
+  { up, open, down, movedAt, hasNodeReturned }: Present,
+): Resolution {
   const [kind = '', ...rest] = key.split(' ');
   const subject = rest.at(-1) ?? '';
   const node = subject.slice(subject.indexOf('/') + 1);
   const name = subject.includes('/') ? `node ${node}` : subject;
-  const resolved = (now: string, text = ''): Resolution => ({ title: `${RESOLVED}${now}`, text });
+  // Good news that is not about one guest must not read as an all-clear.
+  const resolved = (now: string, text = ''): Resolution =>
+    down.length === 0 || (up.has(subject) && !subject.includes('/'))
+      ? { title: `${RESOLVED}${now}`, text }
+      : { title: now, text: [text, `not healthy: ${listed(down)}`].filter(Boolean).join('; ') };
   // An alert also ends when its guest is stopped manually, or its guest or node is removed from the inventory.
   const otherwise = resolved(`${name} requires no action`);
   const earlier = `no longer applies: ${title}`;
+  const isUnprotected = open.some((other) => other.startsWith('ahead '));
   switch (kind) {
     case 'container':
     case 'stopped-by-hand':
-      return up.has(subject) ? resolved(`${name} is up`) : otherwise;
+    case 'down':
+      if (!up.has(subject)) return otherwise;
+      return {
+        ...resolved(`${name} is up`),
+        ...((movedAt.get(subject) ?? 0) > toldAt ? { follows: 'failover' } : { joins: 'recovery' }),
+      };
+    case 'jobs':
+      return { ...resolved(`${name} needs no job update`), follows: 'needs-person' };
+    case 'space':
+      return resolved('a storage has enough free space again', earlier);
     case 'again':
       return up.has(subject) ? resolved(`${name} is stable`) : otherwise;
     case 'off':
       return up.has(subject)
-        ? { ...resolved(nodeIsBackTitle(node)), next: failbackAdvice(`--node ${subject}`) }
+        ? { ...resolved(nodeIsBackTitle(node)), next: failbackAdvice(`--node ${subject}`), joins: 'return' }
         : otherwise;
     case 'distrusted':
       return resolved(`the fence device of ${node} is no longer distrusted`);
     case 'boot':
       return resolved(`no node of cluster ${subject} has to be powered off first`);
-    case 'sight':
-      return resolved('ProxWarden is working normally');
+    case 'sight': {
+      const monitoring = {
+        title: 'ProxWarden is monitoring again',
+        text: 'to see whether all guests are protected, run `proxwarden audit`',
+      };
+      // The last of two nodes has regained quorum for a failover, and the other one is still down.
+      if (!hasNodeReturned && [...movedAt.values()].some((at) => at > toldAt))
+        return { ...monitoring, follows: 'failover' };
+      return {
+        ...(isUnprotected ? monitoring : resolved('ProxWarden is working normally')),
+        joins: 'recovery',
+      };
+    }
     case 'paused':
       return resolved('ProxWarden is no longer paused');
     case 'maintenance':
@@ -55,9 +82,12 @@ export function resolutionOf(key: string, title: string, { up, open }: Present):
     case 'inventory':
       return resolved('the inventory is valid');
     case 'ahead':
-      return open.some((other) => other.startsWith('ahead '))
-        ? resolved('the daily check finds fewer problems', earlier)
-        : resolved('the daily check passes', earlier);
+      return {
+        ...(isUnprotected
+          ? { title: 'the daily check finds fewer problems', text: earlier }
+          : resolved('the daily check passes', earlier)),
+        ...(hasNodeReturned ? { follows: 'failover' } : {}),
+      };
     default:
       // A newer version has stored this alert.
       return resolved('an alert has ended', earlier);

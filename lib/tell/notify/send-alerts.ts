@@ -10,8 +10,13 @@ import type { Runtime } from '../../model/runtime.ts';
 import { thisProcess } from '../../state/lock/owner.ts';
 import { mergeAcrossHosts, inventoryAlerts } from './broken-inventory.ts';
 import { isShownInStatus, alertsOf } from './alerts.ts';
-import { reconcileAlerts, noticeOfGap, noticesOfOperation, type Alert } from './notices.ts';
+import { noticesOfOperation, type Alert } from './notices.ts';
+import type { Present } from './resolved.ts';
 import type { Notifier } from './notifier.ts';
+import { noticeOfGap, reconcileAlerts } from './reconcile-alerts.ts';
+import { isGuestStoppedManually } from '../../decide/health/manual-stop.ts';
+import { whyNotRunning } from '../../decide/health/stopped-copy.ts';
+import { ownUptimeMs } from '../../decide/instances.ts';
 
 /** Operations that ended longer ago than this are no longer reported. */
 const RECENT_MS = 86_400_000;
@@ -21,6 +26,9 @@ const RECENT_MS = 86_400_000;
  * time.
  */
 const CLAIM_MS = 30_000;
+
+/** How long a node counts as having just returned. */
+const RETURN_MS = 600_000;
 
 interface Deps {
   readonly inventory: Inventory;
@@ -36,19 +44,21 @@ interface Deps {
 export async function sendAlerts(
   { inventory, state, notifier, runtime }: Deps,
   result: RunResult,
+  running: readonly Operation[],
 ): Promise<string[]> {
   const now = runtime.clock.now();
   const host = hostOf(runtime);
-  const found = [...inventoryAlerts(inventory, host), ...alertsOf(result, inventory, now)];
+  const found = [...inventoryAlerts(inventory, host), ...alertsOf(result, inventory, now, running)];
   const { needs, known, others } = mergeAcrossHosts(result.state, found.map(withoutSecrets), { host, now });
   const { repeatMs } = inventory.notify;
   const { ledger, notices } = reconcileAlerts(known, needs, {
     now,
     repeatMs,
-    unsettled: unsettledOf(result),
-    up: upOf(result),
+    ...presentOf(result, running, now),
   });
-  notifier.add([...noticeOfGap(result.state.recentRuns), ...notices]);
+  // While a node of a mutual pair was off, the other one has monitored the guests, and it reports the return.
+  const hasBooted = ownUptimeMs(inventory, result.observation) < RETURN_MS;
+  notifier.add([...(hasBooted ? [] : noticeOfGap(result.state.recentRuns)), ...notices]);
   const needsNow = { ...others, ...ledger };
   if (comparisonKey(needsNow) === comparisonKey(result.state.needs)) return [];
   return unlessUnwritable(async () => void (await state.update((s) => void (s.needs = needsNow))));
@@ -121,16 +131,40 @@ export function recoverOperationNotices(
   );
 }
 
-/** Guests that are not healthy or still count as down. Their recovery and their resolved alerts are sent together. */
-function unsettledOf({ decisions, state }: RunResult): Set<string> {
-  const well = new Set(['healthy', 'stopped-by-hand']);
-  return new Set(
-    decisions
-      .filter(
-        ({ container, verdict }) => !well.has(verdict.kind) || state.containers[container]?.down === true,
-      )
-      .map((d) => d.container),
+/** `unsettled` includes guests that still count as down. Their recovery and their resolved alerts are sent together. */
+function presentOf(
+  result: RunResult,
+  running: readonly Operation[],
+  now: number,
+): Omit<Present, 'open'> & { unsettled: Set<string> } {
+  const { decisions, state, observation } = result;
+  const records = Object.entries(state.containers);
+  const down = decisions.flatMap(({ container, verdict }) => {
+    const record = state.containers[container];
+    const isUp =
+      verdict.kind === 'healthy' &&
+      (record === undefined || whyNotRunning(record, observation, undefined) === null);
+    return isUp || isGuestStoppedManually(verdict) ? [] : [container];
+  });
+  const recovering = decisions.flatMap(({ container }) =>
+    state.containers[container]?.down === true ? [container] : [],
   );
+  return {
+    down,
+    unsettled: new Set([...down, ...recovering]),
+    up: upOf(result),
+    movedAt: new Map(
+      records.map(([name, { lastFailoverAt }]) => [
+        name,
+        running.some(({ kind, container }) => kind === 'failover' && container === name)
+          ? now
+          : (lastFailoverAt ?? 0),
+      ]),
+    ),
+    hasNodeReturned:
+      records.some(([, { lastFailoverAt }]) => lastFailoverAt !== null) &&
+      Object.values(state.returned ?? {}).some(({ at }) => Math.abs(now - at) < RETURN_MS),
+  };
 }
 
 /** The healthy guests, and the online nodes as `cluster/node`. */
@@ -150,9 +184,9 @@ function upOf({ decisions, observation }: RunResult): Set<string> {
 function comparisonKey(needs: State['needs']): string {
   return JSON.stringify(
     Object.entries(needs).map(
-      ([key, { since, toldAt, container, title, text, next, fingerprint, dormant }]) =>
+      ([key, { since, toldAt, container, title, text, next, fingerprint, dormant, parts }]) =>
         isShownInStatus(key)
-          ? [key, since, toldAt, container, title, text, next, fingerprint, dormant]
+          ? [key, since, toldAt, container, title, text, next, fingerprint, dormant, parts]
           : [key, since, toldAt, fingerprint],
     ),
   );

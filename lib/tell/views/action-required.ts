@@ -10,6 +10,7 @@ import {
   nextSteps,
   reasonsOf,
 } from '../progress/group-messages.ts';
+import { recheckTime } from '../../decide/nodes/recheck-after-return.ts';
 
 /** `since`: epoch ms. */
 export type RequiredAction = GuestMessage & { readonly since: number };
@@ -19,7 +20,7 @@ export type RequiredAction = GuestMessage & { readonly since: number };
  * guests.
  */
 export function requiredActions(
-  { containers, needs, lastRunAt }: State,
+  { containers, needs, lastRunAt, ahead, returned }: State,
   busy: ReadonlySet<string>,
   only?: ReadonlySet<string>,
 ): RequiredAction[] {
@@ -43,13 +44,18 @@ export function requiredActions(
   const moved = Object.keys(containers).filter(
     (name) => (containers[name]?.lastFailoverAt ?? 0) > (lastRunAt ?? 0),
   );
-  const hasEnded = (container: string | null): boolean =>
-    container === null ? moved.length > 0 : moved.includes(container);
+  const hasEnded = (key: string, container: string | null): boolean => {
+    if (container !== null) return moved.includes(container);
+    // A node has returned since the daily check found it missing.
+    if (key === 'ahead quorum' || key === 'ahead inconclusive')
+      return recheckTime({ ahead, returned }, Infinity) !== null;
+    return key === 'sight' && moved.length > 0;
+  };
   const others = Object.entries(needs).flatMap(
     ([key, { since, container, title, text, next, dormant }]): RequiredAction[] =>
       isShownInStatus(key) &&
       dormant !== true &&
-      !hasEnded(container) &&
+      !hasEnded(key, container) &&
       !known.has(container) &&
       !isAcknowledged(containers, container, next)
         ? [{ since, container, title, text, ...(next === undefined ? {} : { next }) }]

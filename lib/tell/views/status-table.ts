@@ -17,6 +17,7 @@ import { copyKeyName } from '../formats/copy-key.ts';
 import { table } from '../formats/tables.ts';
 import { wrapLines } from '../formats/wrap.ts';
 import { withoutLatency } from '../../model/fragments.ts';
+import { whyNotRunning } from '../../decide/health/stopped-copy.ts';
 
 export interface StatusRow {
   readonly container: string;
@@ -58,11 +59,12 @@ export function statusRows(
       const record = state.containers[guest.name];
       const op = running.find((o) => o.container === guest.name);
       const probes = observation?.probes[guest.name] ?? [];
+      const stopped = record === undefined ? null : whyNotRunning(record, observation, op);
       return {
         container: guest.name,
         ...storedKind(record?.current ?? {}),
         mode: guest.mode,
-        verdict: record?.verdict?.kind ?? 'unknown',
+        verdict: stopped === null ? (record?.verdict?.kind ?? 'unknown') : 'unhealthy',
         failures: `${record?.failures ?? 0}/${guest.failureThreshold}`,
         where: record?.current == null ? `${guest.cluster}/?` : copyKey(record.current, guest.cluster),
         latencyMs: slowest(probes),
@@ -115,7 +117,7 @@ function detailOf(guest: ProtectedGuest, op: Operation | undefined, input: Brake
   return [
     ...(maintenance === null ? [] : [maintenance]),
     ...(failedOver ? [`moved ${formatAgo(record.lastFailoverAt ?? now, now)}`] : []),
-    verdictText(record, now),
+    whyNotRunning(record, input.observation, op) ?? verdictText(record, now),
     ...(cooled === null || cooled <= now
       ? []
       : [`cooldown: ${formatSpan(cooled - now)} left (ignored if its node is off)`]),

@@ -16,7 +16,8 @@ import {
   inventoryAlerts,
   withdrawnAlert,
 } from '../../../lib/tell/notify/broken-inventory.ts';
-import { reconcileAlerts, type Alert } from '../../../lib/tell/notify/notices.ts';
+import type { Alert } from '../../../lib/tell/notify/notices.ts';
+import { reconcileAlerts } from '../../../lib/tell/notify/reconcile-alerts.ts';
 import { outagesOf } from '../../../lib/features/report/tell/outages.ts';
 import { scratch } from './children.ts';
 

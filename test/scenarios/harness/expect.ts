@@ -6,8 +6,7 @@ import { guestPath } from '../../../lib/pve/calls.ts';
 import { parseDuration } from '../../../lib/util/units.ts';
 import type { Stage } from './stage.ts';
 import { bridgeOf } from '../../../lib/model/cluster/nets.ts';
-
-type Check = (stage: Stage, ...groups: string[]) => void | Promise<void>;
+import { SHOWN_CHECKS, type Check } from './expect-shown.ts';
 
 const Audit = z.object({
   nodes: z.array(z.object({ containers: z.array(z.object({ container: z.string(), outcome: z.string() })) })),
@@ -15,6 +14,7 @@ const Audit = z.object({
 const Findings = z.object({ findings: z.array(z.object({ id: z.string() })) });
 
 const checks: readonly (readonly [RegExp, Check])[] = [
+  ...SHOWN_CHECKS,
   [/^exit (\d+|killed)$/, (s, code) => assert.equal(String(s.exit ?? 'killed'), code, s.log.recent())],
   [/^running (\S+) on (.+)$/, (s, name, nodes) => assert.deepEqual(nodesOf(s, name), nodes?.split(' '))],
   [

@@ -115,6 +115,7 @@ const Storage = z.strictObject({
   encryptionKey: z.string().optional(),
   content: z.array(z.string()),
   shared: z.boolean().default(false),
+  separate: z.boolean().optional(),
   nodes: z.array(z.string()).optional(),
   export: z.string().optional(),
   /** The address of its server. If a guest or a node has it, the storage fails with that. */

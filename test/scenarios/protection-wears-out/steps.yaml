@@ -2,7 +2,7 @@
 - wait 25h
 - cron
 - expect exit 0
-- 'expect said /web and db would not be failed over if their nodes failed now: backup:/'
+- 'expect said /web and db would not be failed over if their nodes failed now: the newest usable backup/'
 - run status
 - wait 23h
 - cron

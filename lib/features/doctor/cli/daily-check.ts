@@ -1,5 +1,5 @@
 /** Runs the `doctor` checks once a day during check-and-failover, to report lost protection before it is needed. */
-import { isQuietRun, type RunResult } from '../../../act/check-and-failover.ts';
+import type { RunResult } from '../../../act/check-and-failover.ts';
 import { recheckTime } from '../../../decide/nodes/recheck-after-return.ts';
 import { frequentJobIntervals } from '../decide/backups/backup-gaps.ts';
 import { hasLateBackups, watchedStorages } from '../observe/late-backups.ts';
@@ -9,12 +9,15 @@ import { messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
 import { runDiagnosis } from './diagnose.ts';
 import type { Session } from '../../../cli/session.ts';
 import { reportTrialWeek } from './trial-week.ts';
+import { ownUptimeMs } from '../../../decide/instances.ts';
 
 const DAY_MS = 86_400_000;
 /** The delay before a daily check is repeated if it could not run, or has found a problem. */
 const RETRY_MS = 3_600_000;
 /** How often the backups of frequent jobs are listed. */
 const LIST_MS = 15 * 60_000;
+/** A reboot or a failover has usually ended after this time. */
+const SETTLE_MS = 15 * 60_000;
 
 /**
  * Returns the state, with new findings if a check was due. The first check runs a day after the first run, which
@@ -30,21 +33,30 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
     (ahead?.found.length ?? 0) > 0 || Object.values(ahead?.ifNodeDies ?? {}).includes('blocked');
   const recheckAt = recheckTime(result.state, now);
   // A broken inventory has already been reported.
-  if (ahead === null || inventory.standIn !== undefined || !isQuietRun(result)) return result.state;
+  if (ahead === null || inventory.standIn !== undefined || !isSettled(result, now)) return result.state;
+  if (ownUptimeMs(inventory, result.observation) < SETTLE_MS) return result.state;
   const isDue =
     Math.abs(now - ahead.at) >= (hasFindings ? RETRY_MS : DAY_MS) || now >= (recheckAt ?? Infinity);
   if (!isDue && !(await hasFrequentJobStopped(session, result))) return result.state;
   try {
     const input = { inventory, stateDir: state.dir, cluster: undefined, only: undefined };
     const { facts, diagnosis } = await runDiagnosis(input, invocation);
-    const found = earlyWarnings(inventory, result.state, {
-      findings: diagnosis.findings,
-      // Suspensions are reported separately, and everything else continues during one.
-      consequences: withoutSuspensions(inventory, facts, diagnosis.consequences),
-    });
+    // Suspensions are reported separately, and everything else continues during one.
+    const consequences = withoutSuspensions(inventory, facts, diagnosis.consequences);
+    const unreachable = Object.values(facts.observation.clusters).flatMap(({ cluster, via }) =>
+      via === null ? [cluster] : [],
+    );
+    const found = earlyWarnings(inventory, result.state, { ...diagnosis, consequences }, unreachable);
     // No prediction is possible for a guest that is down, so earlier findings are kept until it recovers.
-    if (result.decisions.some(({ verdict }) => verdict.kind === 'unhealthy'))
-      found.push(...ahead.found.filter(({ key }) => found.every((candidate) => candidate.key !== key)));
+    const down = result.decisions.flatMap(({ container, verdict }) =>
+      verdict.kind === 'unhealthy' || verdict.kind === 'inconclusive' ? [container] : [],
+    );
+    for (const earlier of ahead.found) {
+      const unchecked = down.filter((name) => earlier.guests?.includes(name) ?? true);
+      const again = found.find(({ key }) => key === earlier.key);
+      if (again !== undefined) again.guests?.push(...unchecked);
+      else if (unchecked.length > 0) found.push(earlier);
+    }
     const reported = new Set(ahead.found.map(({ key }) => key));
     for (const { key, title, text } of found)
       if (!reported.has(key))
@@ -80,6 +92,26 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
         : { found: ahead.found, at: ahead.found.length > 0 ? now : now - DAY_MS + RETRY_MS };
     return state.update((s) => void (s.ahead = retry));
   }
+}
+
+/** Whether nothing is about to change. A guest or node that stays down must not suspend the check of the others. */
+function isSettled({ decisions, outcomes, observation, state }: RunResult, now: number): boolean {
+  const isRecent = (at: number | null | undefined): boolean => at != null && Math.abs(now - at) < SETTLE_MS;
+  const views = Object.values(observation.clusters);
+  return (
+    outcomes.length === 0 &&
+    decisions.every(({ kind, container }) =>
+      kind === 'wait'
+        ? !isRecent(state.containers[container]?.firstFailureAt)
+        : kind === 'none' || kind === 'blocked',
+    ) &&
+    views.some(({ quorate }) => quorate) &&
+    views.every(({ cluster, quorate, nodes }) =>
+      quorate
+        ? nodes.every(({ name, online }) => online || !isRecent(state.lastSeenOnline[`${cluster}/${name}`]))
+        : !isRecent(state.clusters[cluster]?.at),
+    )
+  );
 }
 
 /** A late backup brings the check forward, which then measures the gaps. So does a failed listing, once an hour. */

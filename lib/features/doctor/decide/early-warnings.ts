@@ -10,9 +10,10 @@ import { listed } from '../../../util/text.ts';
 import type { DoctorFinding, FindingId } from './facts.ts';
 import { addTo, groupBy } from '../../../util/lists.ts';
 import { ruleOf, type GateName } from '../../../model/gate-rules.ts';
-import type { Verdict } from '../../../model/decision.ts';
-import { blockingGate } from '../../../decide/gate.ts';
+import type { Gate, Verdict } from '../../../model/decision.ts';
+import { blockingGate, fail, plainEvidence } from '../../../decide/gate.ts';
 import { ownNode } from '../../../model/inventory/mutual.ts';
+import { INTERNAL } from '../../../model/internal.ts';
 
 export type EarlyWarning = NonNullable<State['ahead']>['found'][number];
 
@@ -23,6 +24,8 @@ type Cause = 'dependency' | GateName | Verdict['kind'];
 const EXPIRY_FINDINGS: readonly FindingId[] = [
   'token-expires',
   'tls-expires',
+  'privilege-missing',
+  'shell-silent',
   'fence-silent',
   'fence-reads-off',
   'fence-timer',
@@ -36,43 +39,83 @@ const EXPIRY_FINDINGS: readonly FindingId[] = [
   'inventory-differs',
 ];
 
-/** Creates one entry per problem, however many guests it affects. */
+/** A guest needs a new backup. Another obstacle, or an operator who accepts the loss, hides that in a prediction. */
+const BACKUP_FINDINGS: readonly FindingId[] = ['backup-old', 'backup-missing', 'backup-unusable'];
+/** With one of these, another backup would not help. */
+const STORAGE_FINDINGS: readonly FindingId[] = ['backup-storage-local', 'storage-missing', 'storage-full'];
+
+interface Obstacle extends Consequence {
+  readonly gate: Gate | undefined;
+}
+
+/** Creates one entry per problem, however many guests it affects. `unreachable`: the clusters that do not respond. */
 export function earlyWarnings(
   inventory: Pick<Inventory, 'guests' | 'mutual'>,
   { containers: known }: Pick<State, 'containers'>,
   { consequences, findings }: Pick<Diagnosis, 'consequences' | 'findings'>,
+  unreachable: readonly string[] = [],
 ): EarlyWarning[] {
   const { guests, mutual } = inventory;
   const own = ownNode(inventory)?.cluster;
-  const groups = new Map<Cause, Consequence[]>();
+  // In a mutual pair, the instance that would fail the guest over warns, as long as it can.
+  const hasPeer =
+    mutual !== undefined && unreachable.length === 0 && !findings.some(({ id }) => id === 'instance-silent');
+  const groups = new Map<Cause, Obstacle[]>();
   for (const consequence of consequences) {
-    const { event, outcome, container, decision } = consequence;
+    const { event, outcome, container, cluster, cause, decision } = consequence;
     // A guest that is down or manually stopped has already been reported.
-    if (known[container]?.verdict?.kind !== 'healthy') continue;
-    if (event !== 'node-dies' || outcome === 'automatic') continue;
-    if (guests[container]?.failover.auto !== true) continue;
-    // In a mutual pair, the instance that would fail the guest over warns, and one confirmation is the design.
-    if (mutual !== undefined && (consequence.cluster === own || needsOnlyConfirmation(consequence))) continue;
+    if (known[container]?.verdict?.kind !== 'healthy' || decision.verdict.kind === 'stopped-by-hand')
+      continue;
     // A failed drill has a separate warning.
-    if (consequence.cause?.kind === 'drill') continue;
-    const gate = failedGateOf(consequence);
-    const isSkipped =
-      gate === undefined
-        ? decision.verdict.kind === 'stopped-by-hand'
-        : ruleOf(gate).skipsDailyWarning === true;
-    if (!isSkipped)
-      addTo(groups, consequence.cause?.kind ?? gate?.gate ?? decision.verdict.kind, consequence);
+    if (
+      event !== 'node-dies' ||
+      outcome === 'automatic' ||
+      cause?.kind === 'drill' ||
+      (hasPeer && cluster === own)
+    )
+      continue;
+    const expectsAutomatic =
+      guests[container]?.failover.auto === true &&
+      !(mutual !== undefined && needsOnlyConfirmation(consequence));
+    const obstacles = new Map<Cause, Gate | undefined>();
+    for (const gate of gatesInTheWay(consequence, expectsAutomatic))
+      obstacles.set(cause?.kind ?? gate?.gate ?? decision.verdict.kind, gate);
+    const backup = findings.find(({ id, name }) => name === container && BACKUP_FINDINGS.includes(id));
+    if (backup !== undefined && !obstacles.has('backup'))
+      obstacles.set('backup', fail('backup', backup.text, null));
+    for (const [key, gate] of obstacles) addTo(groups, key, { ...consequence, gate });
   }
   return [
-    ...[...groups].map(([gate, ones]) => ({ key: gate, ...groupText(gate, ones, findings) })),
+    ...[...groups].map(([key, ones]) => ({
+      key,
+      ...groupText(key, ones, findings, unreachable),
+      guests: ones.map(({ container }) => container),
+    })),
     ...expiryWarnings(
       findings.filter((found) => mutual === undefined || isForInstance(found, inventory, consequences)),
     ),
   ];
 }
 
-function needsOnlyConfirmation({ outcome, decision }: Consequence): boolean {
-  return outcome === 'by-hand' && decision.gates.every(({ ok, confirms }) => ok || confirms !== undefined);
+/**
+ * What prevents an automatic failover, if one is expected, and what remains after the operator's confirmation.
+ * Undefined stands for a failure that ProxWarden could not even establish.
+ */
+function gatesInTheWay(consequence: Consequence, expectsAutomatic: boolean): (Gate | undefined)[] {
+  const first = blockingGate(consequence.decision.gates);
+  const remaining =
+    consequence.outcome === 'blocked'
+      ? (consequence.stuck ?? undefined)
+      : consequence[INTERNAL]?.acceptedLoss;
+  const gates = expectsAutomatic ? [first] : [];
+  const isSame = expectsAutomatic && (first === undefined || first.gate === remaining?.gate);
+  if (!isSame && (remaining !== undefined || consequence.outcome === 'blocked')) gates.push(remaining);
+  return gates.filter((gate) => gate === undefined || ruleOf(gate).skipsDailyWarning !== true);
+}
+
+/** In a mutual pair, one confirmation is the design. */
+function needsOnlyConfirmation({ decision }: Consequence): boolean {
+  return decision.gates.every(({ ok, confirms }) => ok || confirms !== undefined);
 }
 
 /** Both instances of a mutual pair have most findings, and only one of them notifies. */
@@ -105,17 +148,28 @@ function expiryWarnings(findings: Diagnosis['findings']): EarlyWarning[] {
   });
 }
 
-function failedGateOf({ decision }: Consequence) {
-  return blockingGate(decision.gates);
-}
-
 function groupText(
   gate: Cause,
-  ones: readonly Consequence[],
+  ones: readonly Obstacle[],
   findings: Diagnosis['findings'],
+  unreachable: readonly string[],
 ): { readonly title: string; readonly text: string } {
   const names = listed(ones.map(({ container }) => container));
   const title = `${names} would not be failed over if ${ones.length > 1 ? 'their nodes' : 'its node'} failed now`;
+  const storage = findings.find(
+    ({ id, kind, cluster }) =>
+      kind === 'storage' && STORAGE_FINDINGS.includes(id) && ones.some((one) => one.cluster === cluster),
+  );
+  if (gate === 'backup')
+    return {
+      title,
+      text:
+        storage === undefined
+          ? reasonOf(ones)
+          : `${storage.name}: ${storage.text} → ${storage.fix ?? 'run `proxwarden doctor`'}`,
+    };
+  if (unreachable.length > 0 && ones.every(({ standalone }) => standalone))
+    return { title, text: `another node is down → bring ${listed(unreachable)} back online` };
   const cause = ones[0]?.cause;
   if (cause !== undefined) return { title, text: `${cause.text} → ${cause.fix}` };
   // The cluster can't afford to lose another node, usually because one is already down.
@@ -143,19 +197,19 @@ function groupText(
       }
     : {
         title: `${down} is down: if another node failed, no failover would be possible`,
-        text: `the remaining nodes would have no quorum → bring ${down} back online`,
+        text: `${names} would stay down because the remaining nodes would have no quorum → bring ${down} back online`,
       };
 }
 
-function reasonOf(ones: readonly Consequence[]): string {
+function reasonOf(ones: readonly Obstacle[]): string {
   const [first] = ones;
   if (first === undefined) return '';
-  const gate = failedGateOf(first);
+  const { gate } = first;
   // Data loss is still avoidable, since there is time for a new backup.
   const flip =
     gate?.gate === 'backup'
-      ? `run \`proxwarden backup ${first.container}\`, and check its backup job`
+      ? `run \`proxwarden backup ${ones.map(({ container }) => container).join(' ')}\`, and check the backup job`
       : (gate?.flip ?? null);
   const more = ones.length > 1 ? ' (`proxwarden doctor` has details for each guest)' : '';
-  return `${first.decision.why}${flip === null ? '' : ` → ${flip}`}${more}`;
+  return `${gate === undefined ? first.decision.why : plainEvidence(gate)}${flip === null ? '' : ` → ${flip}`}${more}`;
 }

@@ -6,11 +6,12 @@ import { rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import type { ClusterView } from '../../../model/cluster/observation.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import type { CallOptions } from '../../../pve/http/transport.ts';
+import { groupBy } from '../../../util/lists.ts';
 
 /**
- * Marks storages in the view as inactive where they can't be listed, or where a shared one lacks the backups that another
- * node lists: that node sees a directory of its own, such as an unmounted mount point. Only the backups of one vmid are listed, to keep
- * responses small.
+ * Marks storages in the view as inactive where they can't be listed, or where a node sees a directory of its own, such as
+ * an unmounted mount point. To keep responses small, only the backups of one vmid are listed, except in a directory:
+ * Proxmox VE does not verify that one is shared.
  */
 export async function verifyStorageAccess(
   view: ClusterView,
@@ -25,9 +26,10 @@ export async function verifyStorageAccess(
       .map(async (storage) => {
         const vmid = wanted.get(storage.storage);
         if (vmid === undefined) return [];
+        const filter = storage.shared && storage.type === 'dir' ? {} : { vmid };
         try {
           return [
-            { storage, backups: await api.backups(storage.node, storage.storage, { ...options, vmid }) },
+            { storage, backups: await api.backups(storage.node, storage.storage, { ...options, ...filter }) },
           ];
         } catch (error) {
           rethrowUnlessRequestFailed(error, options.signal);
@@ -36,9 +38,18 @@ export async function verifyStorageAccess(
         }
       }),
   ).then((all) => all.flat());
-  for (const { storage, backups } of lists)
-    if (storage.shared && backups.length === 0)
-      storage.active = !lists.some(
-        (other) => other.storage.storage === storage.storage && other.backups.length > 0,
-      );
+  const shared = lists.filter(({ storage }) => storage.shared);
+  for (const [id, all] of groupBy(shared, ({ storage }) => storage.storage)) {
+    const filled = all.filter(({ backups }) => backups.length > 0);
+    const lone = filled.filter((own) => {
+      const volids = new Set(own.backups.map(({ volid }) => volid));
+      return filled.every((other) => other === own || !other.backups.some(({ volid }) => volids.has(volid)));
+    });
+    if (filled.length === 0 || all.length === 1) continue;
+    if (lone.length === filled.length && lone[0]?.storage.type === 'dir')
+      for (const storage of view.storages) storage.shared &&= storage.storage !== id;
+    else
+      for (const own of all)
+        own.storage.active = filled.includes(own) && (filled.length === 1 || !lone.includes(own));
+  }
 }

@@ -20,7 +20,7 @@ const OUTAGES = 20;
 export function reportMarkdown(report: Report): string {
   const { nodes, containers, audit, consequences, findings, operations, notices, looked, at } = report;
   const outages = outageRows(containers, at).slice(0, OUTAGES);
-  const lost = auditCells(audit);
+  const [down, lost] = [auditCells(audit, { isDown: true }), auditCells(audit, { isDown: false })];
   const off = offTexts(audit);
   return [
     `# ProxWarden: ${escapeMarkdown(headline(report))}`,
@@ -32,6 +32,7 @@ export function reportMarkdown(report: Report): string {
       ),
     ),
     ...(notices.length === 0 ? [] : [list(notices.map((text) => `⚠ ${escapeMarkdown(text)}`))]),
+    ...(down.length === 0 ? [] : ['## Current outage', auditTable(down)]),
     '## Nodes',
     table(
       ['Node', 'State', 'Power', 'Last seen', 'Detail'],
@@ -65,24 +66,7 @@ export function reportMarkdown(report: Report): string {
           ]),
         ),
     ...(lost.length + off.length === 0 ? [] : ['## What if a node failed (hypothetical)']),
-    ...(lost.length === 0
-      ? []
-      : [
-          table(
-            ['Failed node', 'Result', 'Obstacles'],
-            lost.map(({ node, what, troubles }) => [
-              escapeMarkdown(node),
-              escapeMarkdown(what),
-              troubles
-                .flatMap(({ text, remedy, commands }) => [
-                  escapeMarkdown(text),
-                  ...(remedy === null ? [] : [`→ ${escapeMarkdown(remedy)}`]),
-                  ...commands.map(code),
-                ])
-                .join('<br>') || '–',
-            ]),
-          ),
-        ]),
+    ...(lost.length === 0 ? [] : [auditTable(lost)]),
     ...(off.length === 0 ? [] : [list(off.map(escapeMarkdown))]),
     ...consequences.flatMap(({ cluster, rows }) => [
       `## What-if details for ${escapeMarkdown(cluster)} (hypothetical)`,
@@ -132,6 +116,23 @@ export function reportMarkdown(report: Report): string {
           ]),
         ),
   ].join('\n\n');
+}
+
+function auditTable(cells: ReturnType<typeof auditCells>): string {
+  return table(
+    ['Failed node', 'Result', 'Obstacles'],
+    cells.map(({ node, what, troubles }) => [
+      escapeMarkdown(node),
+      escapeMarkdown(what),
+      troubles
+        .flatMap(({ text, remedy, commands }) => [
+          escapeMarkdown(text),
+          ...(remedy === null ? [] : [`→ ${escapeMarkdown(remedy)}`]),
+          ...commands.map(code),
+        ])
+        .join('<br>') || '–',
+    ]),
+  );
 }
 
 function guestRow(guest: ReportGuest, at: number): string[] {

@@ -35,7 +35,11 @@ import {
 } from './figures.ts';
 import { backupsOf, type Backup } from './backups.ts';
 import { outagesOf, type Outage } from './outages.ts';
-import { requiredActions, requiredActionTexts } from '../../../tell/views/action-required.ts';
+import {
+  requiredActions,
+  requiredActionTexts,
+  type RequiredAction,
+} from '../../../tell/views/action-required.ts';
 import { groupBy } from '../../../util/lists.ts';
 import { runningTwice } from '../../../decide/copies/old-copies.ts';
 import { revisionOf, type Revision } from '../../../model/inventory/checkout.ts';
@@ -82,6 +86,8 @@ export interface Report {
   readonly revision?: Revision;
   /** Important notes for the top of the report, one sentence each. */
   readonly notices: readonly string[];
+  /** The current conditions that require action, as in `status`. */
+  readonly needs: readonly RequiredAction[];
   readonly nodes: readonly NodeRow[];
   readonly containers: readonly ReportGuest[];
   /** By node: the guests that would recover if it failed. */
@@ -140,6 +146,11 @@ export function buildReport(input: ReportInput): Report {
     const shown = guestOf(row, guest, input, backups.get(name), fates.get(name) ?? [], past(name));
     return [twice?.has(name) === true ? { ...shown, runsTwice: true } : shown];
   });
+  const failed = new Set(
+    rows.flatMap(({ container, verdict }) => (verdict === 'unhealthy' ? [container] : [])),
+  );
+  const hasHappened = ({ isDown, event, container }: Consequence): boolean =>
+    isDown || (event === 'service-dies' && failed.has(container));
   const intervals = guests.map((c) => inventory.guests[c.container]?.intervalMs ?? 0);
   const stale =
     state.lastRunAt === null || now - state.lastRunAt > STALE_INTERVALS * Math.max(60_000, ...intervals);
@@ -153,6 +164,7 @@ export function buildReport(input: ReportInput): Report {
     notices: [...guests.flatMap(({ container }) => twice?.get(container) ?? []), ...noticesOf(input, stale)],
     ...revisionOf(inventory),
     nodes: nodesOf(input),
+    needs: needsOf(input),
     containers: guests.toSorted(
       (a, b) => rankOf(a) - rankOf(b) || priorityOf(inventory, a) - priorityOf(inventory, b),
     ),
@@ -169,7 +181,7 @@ export function buildReport(input: ReportInput): Report {
       looked === null
         ? []
         : Object.keys(inventory.clusters).flatMap((cluster) => {
-            const of = looked.diagnosis.consequences.filter((c) => c.cluster === cluster);
+            const of = looked.diagnosis.consequences.filter((c) => c.cluster === cluster && !hasHappened(c));
             return of.length === 0 ? [] : [{ cluster, rows: predictionRows(of, now) }];
           }),
     findings: looked?.diagnosis.findings.filter((f) => f.level !== 'note') ?? [],
@@ -266,6 +278,16 @@ function guestOf(
     nodeDies: fate('node-dies'),
     serviceDies: fate('service-dies'),
   };
+}
+
+/** `status` shows the advice for the jobs among its notes. */
+function needsOf({ state, cut, only }: ReportInput): RequiredAction[] {
+  const jobs = Object.entries(state.needs).flatMap(([key, { since, container, title, text }]) =>
+    key.startsWith('jobs ') && (only?.has(container ?? '') ?? true)
+      ? [{ since, container, title, text }]
+      : [],
+  );
+  return [...requiredActions(state, new Set(cut.map(({ container }) => container)), only), ...jobs];
 }
 
 function noticesOf(

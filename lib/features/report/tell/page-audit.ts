@@ -5,18 +5,24 @@ import type { Report } from './model.ts';
 import { cards, prose } from './components.ts';
 
 export function auditTable({ audit }: Pick<Report, 'audit'>): Html {
-  const cells = auditCells(audit);
+  const cells = auditCells(audit, { isDown: false });
   const off = offTexts(audit);
   if (cells.length + off.length === 0)
-    return html`<p class="soft">No guest is protected, or no cluster is reachable.</p>`;
-  return html`${cells.length === 0 ? null : table(cells)}${off.map((text) => html`<p>${prose(text)}</p>`)}`;
+    return html`<p class="soft">No protected guest is on a reachable node.</p>`;
+  return html`${cells.length === 0 ? null : table(cells, 'If this failed', 'Hypothetical: none of this has happened. The worst result is first.')}${off.map((text) => html`<p>${prose(text)}</p>`)}`;
 }
 
-function table(cells: ReturnType<typeof auditCells>): Html {
+/** Null: no node with protected guests is down. */
+export function outageTable({ audit }: Pick<Report, 'audit'>): Html | null {
+  const cells = auditCells(audit, { isDown: true });
+  return cells.length === 0 ? null : table(cells, 'Node', 'These nodes are down now.');
+}
+
+function table(cells: ReturnType<typeof auditCells>, firstColumn: string, caption: string): Html {
   return cards(
     {
-      caption: 'Hypothetical: none of this has happened. The worst result is first.',
-      columns: { 'If this failed': '', Result: '', Obstacles: '' },
+      caption,
+      columns: { [firstColumn]: '', Result: '', Obstacles: '' },
     },
     cells.map(({ node, what, troubles }) => [
       node,

@@ -5,7 +5,7 @@ import { groupedFindings, kindText } from '../../doctor/tell/doctor.ts';
 import { html, Html } from './html.ts';
 import type { Report } from './model.ts';
 import { liveHead, LIVE_SCRIPT } from './auto-refresh.ts';
-import { auditTable } from './page-audit.ts';
+import { auditTable, outageTable } from './page-audit.ts';
 import { guestsTable } from './page-guests.ts';
 import { outagesTable } from './page-outages.ts';
 import { nodesTable } from './page-nodes.ts';
@@ -17,7 +17,9 @@ import { revisionText } from '../../../model/inventory/checkout.ts';
 
 export function reportPage(report: Report): string {
   const { containers, consequences, findings, operations } = report;
+  const outage = outageTable(report);
   const parts: readonly (readonly [id: string, title: string, body: Html])[] = [
+    ...(outage === null ? [] : [['down', 'Current outage', outage] as const]),
     ['containers', 'Guests', guestsTable(report)],
     ['nodes', 'Nodes', nodesTable(report)],
     ['outages', 'Outages', outagesTable(report)],
@@ -101,8 +103,7 @@ export function reportPage(report: Report): string {
 }
 
 function whatIf(consequences: Report['consequences']): Html {
-  if (consequences.length === 0)
-    return html`<p class="soft">No guest is protected, or no cluster is reachable.</p>`;
+  if (consequences.length === 0) return html`<p class="soft">No protected guest is on a reachable node.</p>`;
   return html`${consequences.map(
     ({ cluster, rows }) =>
       html`<h3>Cluster ${cluster}</h3>

@@ -5,22 +5,31 @@ import type { Report } from './model.ts';
 import type { Severity } from './components.ts';
 
 /** The overall state as one color. `mute`: the current state is unknown. */
-export function stateOf({ containers, nodes, looked, blind, stale, paused }: Report): Severity {
+export function stateOf({ containers, nodes, needs, looked, blind, stale, paused }: Report): Severity {
   if (blind || (stale && !looked)) return 'mute';
   if (containers.some((c) => c.runsTwice === true)) return 'bad';
   const left = containers.filter((c) => c.maintenance === null);
   if (left.some((c) => c.error !== null || c.verdict === 'unhealthy')) return 'bad';
   const doubtful =
+    needs.length > 0 ||
+    left.some(isUnprotected) ||
     left.some((c) => c.verdict === 'unknown' || c.verdict === 'inconclusive') ||
     nodes.some((node) => node.state !== 'online' && node.maintenance === null);
   return doubtful || stale || paused !== null ? 'warn' : 'ok';
+}
+
+/** The report's own poll may find this before the daily check does. */
+function isUnprotected({ mode, verdict, nodeDies, backup }: Report['containers'][number]): boolean {
+  return (
+    mode === 'protect' && verdict === 'healthy' && (nodeDies?.outcome === 'blocked' || backup.kind === 'old')
+  );
 }
 
 /** Beyond this many offline nodes, the headline gives their number. */
 const MAX_NAMED_NODES = 3;
 
 /** The headline: `all 12 guests healthy`, `pve1 offline, 10 of 12 guests healthy, 1 requires action`. */
-export function headline({ containers, nodes, lastRunAt, looked }: Report): string {
+export function headline({ containers, nodes, needs, lastRunAt, looked }: Report): string {
   const { length } = containers;
   const healthy = containers.filter((c) => c.verdict === 'healthy' && c.runsTwice !== true).length;
   const twice = containers.filter((c) => c.runsTwice === true).length;
@@ -36,6 +45,11 @@ export function headline({ containers, nodes, lastRunAt, looked }: Report): stri
     ...(offline.length === 0 ? [] : [`${named} offline`]),
     text,
     ...(waiting === 0 ? [] : [`${waiting} ${waiting === 1 ? 'requires' : 'require'} action`]),
+    ...(waiting === 0 &&
+    healthy === length &&
+    (needs.length > 0 || containers.some((c) => c.maintenance === null && isUnprotected(c)))
+      ? ['action required']
+      : []),
   ].join(', ');
 }
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mergeAcrossHosts, withdrawnAlert } from '../../../../lib/tell/notify/broken-inventory.ts';
-import { reconcileAlerts } from '../../../../lib/tell/notify/notices.ts';
+import { reconcileAlerts } from '../../../../lib/tell/notify/reconcile-alerts.ts';
 import type { State } from '../../../../lib/model/state/state.ts';
 
 const MINUTE_MS = 60_000;

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { State } from '../../../../lib/model/state/state.ts';
 import { composeMessage } from '../../../../lib/tell/notify/message.ts';
-import { noticeOf, reconcileAlerts, type Notice } from '../../../../lib/tell/notify/notices.ts';
+import { noticeOf, type Notice } from '../../../../lib/tell/notify/notices.ts';
+import { reconcileAlerts } from '../../../../lib/tell/notify/reconcile-alerts.ts';
 import { NOW } from './about.ts';
 
 /** The notices when these alerts have ended. `up`: the healthy guests and online nodes. */

@@ -108,13 +108,14 @@ test('the notices report a pause, stopped runs and unreadable files', async () =
 
 test('the overall color is red for failures, amber for warnings, and gray if the state is unknown', () => {
   const { containers } = report;
-  const well = { ...report, containers: containers.filter((c) => c.container === 'dns') };
+  const well = { ...report, needs: [], containers: containers.filter((c) => c.container === 'dns') };
   const [dns] = well.containers;
   assert.ok(dns !== undefined);
   const maintenance = { ...dns, verdict: 'unhealthy' as const, maintenance: 'by anna' };
   const cases: readonly (readonly [Parameters<typeof stateOf>[0], string])[] = [
     [report, 'bad'],
     [well, 'ok'],
+    [{ ...well, needs: [{ since: 0, container: null, title: 'nas is almost full', text: '' }] }, 'warn'],
     [{ ...well, containers: [{ ...dns, runsTwice: true, maintenance: 'by anna' }] }, 'bad'],
     [{ ...well, containers: [maintenance] }, 'ok'],
     [{ ...well, containers: [{ ...dns, verdict: 'unknown' }] }, 'warn'],

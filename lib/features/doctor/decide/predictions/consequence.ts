@@ -1,5 +1,6 @@
 /** What is predicted for one guest in one failure. */
 import type { Decision, FailoverAction, Gate } from '../../../../model/decision.ts';
+import type { INTERNAL } from '../../../../model/internal.ts';
 
 export type FailureScenario = 'node-dies' | 'service-dies' | 'node-cut-off' | 'runner-cut-off';
 
@@ -43,6 +44,8 @@ export interface Consequence {
   readonly needsConfirmation: boolean;
   /** The blocking gate: the first one, or the last one, which no command can satisfy. */
   readonly stuck: Gate | null;
+  /** `acceptedLoss`: the failed backup gate that one of the commands overrides. */
+  readonly [INTERNAL]?: { readonly acceptedLoss: Gate | undefined };
   /** The cause of `stuck`, or one that no gate covers: a dependency that fails with the node, or a failed drill. */
   readonly cause?:
     | { readonly kind: 'dependency' | 'drill'; readonly text: string; readonly fix: string }

@@ -1,7 +1,7 @@
 /** Finds the commands that unblock a failover, by trying them on a simulated observation. Pure. */
 import { failoverNodeCommand, plugOffCommand } from '../../../../decide/nodes/failover-advice.ts';
 import type { ProtectedGuest } from '../../../../model/inventory/inventory.ts';
-import type { Decision, FailoverRequest } from '../../../../model/decision.ts';
+import type { Decision, FailoverRequest, Gate } from '../../../../model/decision.ts';
 import { decide } from '../../../../decide/decide.ts';
 import type { DecideInput } from '../../../../decide/decision-input.ts';
 import type { Consequence } from './consequence.ts';
@@ -14,7 +14,14 @@ import { shellWord } from '../../../../util/text.ts';
 
 export type ManualOutcome = Pick<
   Consequence,
-  'outcome' | 'decision' | 'action' | 'twoCopies' | 'commands' | 'needsConfirmation' | 'stuck'
+  | 'outcome'
+  | 'decision'
+  | 'action'
+  | 'twoCopies'
+  | 'commands'
+  | 'needsConfirmation'
+  | 'stuck'
+  | typeof INTERNAL
 >;
 
 /** The commands that let the failover proceed: confirming the node is off, a manual failover, accepting a loss. */
@@ -33,6 +40,7 @@ export function findManualSteps(
   let { observation } = supposed;
   let request: FailoverRequest | undefined;
   let confirmed = false;
+  let acceptedLoss: Gate | undefined;
   let decision = first;
   // Each round satisfies one gate, and an operator can satisfy at most three.
   for (let round = 0; round < 4 && decision.kind !== 'failover'; round += 1) {
@@ -49,9 +57,10 @@ export function findManualSteps(
       confirmed = true;
       observation =
         withConfirmation({ inventory, observation, now: facts.at }, { cluster, node }) ?? observation;
-    } else if (failedGate[INTERNAL]?.acceptable !== undefined && request?.backup === undefined)
+    } else if (failedGate[INTERNAL]?.acceptable !== undefined && request?.backup === undefined) {
+      acceptedLoss = failedGate;
       request = { container: guest.name, mode: 'by-hand', backup: failedGate[INTERNAL].acceptable };
-    else break;
+    } else break;
     const [next] = decide({
       inventory: alone,
       neighbours,
@@ -82,6 +91,7 @@ export function findManualSteps(
       done && request !== undefined ? [...(plugOff === null ? [] : [plugOff]), failover(request)] : [],
     needsConfirmation: done && confirmed,
     stuck: done ? (first.gates.find((g) => !g.ok) ?? null) : failedGate,
+    [INTERNAL]: { acceptedLoss },
   };
 }
 

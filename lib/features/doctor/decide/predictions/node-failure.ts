@@ -10,6 +10,7 @@ import type { DoctorFacts, Machine } from '../facts.ts';
 import { isRestartedByHa, lossesWhile, type Loss } from '../dependencies/locate.ts';
 import { currentCopies, type Simulation } from './simulate.ts';
 import { simulateLosses } from './without-dependencies.ts';
+import { backupStoragesIn } from '../../../../model/inventory/backup-storages.ts';
 
 const RANK = { blocked: 0, nothing: 0, 'by-hand': 1, automatic: 2 } as const;
 
@@ -34,7 +35,9 @@ export function predictNodeFailure(
 ): Consequence[] {
   const predict = (lost: readonly Loss[]): Consequence[] => {
     const supposed = simulateLosses(inventory, facts, place, lost);
-    return decideOn(supposed.inventory, supposed).map((consequence) => withDrillResult(consequence, facts));
+    return decideOn(supposed.inventory, supposed).map((consequence) =>
+      withDrillResult(withUnsharedStorage(consequence, inventory, facts), facts),
+    );
   };
   let lost = lossesWithNode(inventory, facts, place);
   if (lost.length === 0) return predict([]);
@@ -121,4 +124,26 @@ function withDrillResult(consequence: Consequence, { drilled, at }: DoctorFacts)
     needsConfirmation: false,
     cause: { kind: 'drill', text: drillHistoryText(history, at), fix },
   };
+}
+
+/** The gate would advise another backup, which no other node could read either. */
+function withUnsharedStorage(
+  consequence: Consequence,
+  { guests }: Inventory,
+  facts: DoctorFacts,
+): Consequence {
+  const { container, cluster, stuck } = consequence;
+  const guest = guests[container];
+  if (guest === undefined || stuck?.gate !== 'backup') return consequence;
+  const id = backupStoragesIn(guest, cluster).find(
+    (each) =>
+      facts.clusters[cluster]?.storages?.some(({ storage, shared }) => storage === each && shared) === true &&
+      facts.observation.clusters[cluster]?.storages.some(
+        ({ storage, shared }) => storage === each && !shared,
+      ) === true,
+  );
+  if (id === undefined) return consequence;
+  const text = `storage ${id} is marked as shared, but each node lists different files`;
+  const fix = 'mount the same share there on every node, or back up to a NAS or Proxmox Backup Server';
+  return { ...consequence, cause: { kind: 'dependency', text, fix } };
 }

@@ -164,15 +164,20 @@ export function offTexts(audit: readonly NodeAudit[]): string[] {
   );
 }
 
-/** Returns a row for each node, for a page with more details elsewhere. */
+/** Returns a row for each node that is down, or for each that is not, for a page with more details elsewhere. */
 export function auditCells(
   audit: readonly NodeAudit[],
+  { isDown }: Pick<NodeAudit, 'isDown'>,
 ): { readonly node: string; readonly what: string; readonly troubles: readonly AuditProblem[] }[] {
-  return withGuests(audit).map((nodeAudit) => ({
-    node: `${nodeName(nodeAudit, audit)}${nodeAudit.isDown ? ' (down)' : ''}`,
-    what: [outcomeSummary(nodeAudit), worstText(nodeAudit), othersText(nodeAudit)].filter(Boolean).join('; '),
-    troubles: auditProblems(nodeAudit),
-  }));
+  return withGuests(audit)
+    .filter((nodeAudit) => nodeAudit.isDown === isDown)
+    .map((nodeAudit) => ({
+      node: `${nodeName(nodeAudit, audit)}${nodeAudit.isDown ? ' (down)' : ''}`,
+      what: [outcomeSummary(nodeAudit), worstText(nodeAudit), othersText(nodeAudit)]
+        .filter(Boolean)
+        .join('; '),
+      troubles: auditProblems(nodeAudit),
+    }));
 }
 
 /** The whole audit in one sentence. */

@@ -1,0 +1,97 @@
+/** Decides which notices are sent now, so that an operator gets one message per event, not one per guest and step. Pure. */
+import { poweredOffTime } from '../../decide/nodes/switched-off.ts';
+import type { NotifyTarget } from '../../model/inventory/notify.ts';
+import type { Operation } from '../../model/operation.ts';
+import type { GuestState, State } from '../../model/state/state.ts';
+import { UP_DELAY_MS, type Notice } from './notices.ts';
+
+/** How long a notice may wait for the rest of its event. */
+const MAX_WAIT_MS = {
+  outage: 30_000,
+  move: 900_000,
+  backups: 900_000,
+  recovery: 300_000,
+  return: 30_000,
+} as const;
+
+export interface Progress {
+  readonly state: State;
+  readonly running: readonly Operation[];
+  readonly now: number;
+}
+
+/** Whether more notices of the same event are expected soon. */
+export function isEventOpen({ joins, at, container }: Notice, progress: Progress): boolean {
+  const { state, now } = progress;
+  if (joins === undefined || Math.abs(now - at) >= MAX_WAIT_MS[joins]) return false;
+  const place = state.containers[container ?? '']?.current;
+  const onNode = Object.entries(state.containers).filter(
+    ([, { current }]) => place == null || (current?.cluster === place.cluster && current.node === place.node),
+  );
+  switch (joins) {
+    case 'outage':
+      return onNode.some(([, record]) => hasLostNode(record) && !record.down);
+    case 'move':
+      return isMoving(progress) || isFenceUnreported(state);
+    case 'backups':
+      return progress.running.some(({ kind }) => kind === 'failover');
+    case 'recovery':
+      // A blocked guest is awaited only if its failure has changed, as it does when its node boots.
+      return onNode.some(
+        ([name, { down, verdict, streak }]) =>
+          down &&
+          (verdict?.kind === 'healthy' ||
+            decisionOn(state, name) !== 'blocked' ||
+            streak?.begunAt !== undefined),
+      );
+    case 'return':
+      // A node joins its cluster before its API responds, so frequent polls see its return in stages.
+      return state.everyMs !== undefined;
+  }
+}
+
+/** Whether a guest has yet to arrive on its new node. */
+export function isMoving({ state, running, now }: Progress): boolean {
+  return (
+    running.some(({ kind, data }) => kind === 'failover' && now - (data.verifiedAt ?? now) < UP_DELAY_MS) ||
+    Object.entries(state.containers).some(
+      ([name, record]) => hasLostNode(record) && decisionOn(state, name) === 'wait',
+    )
+  );
+}
+
+function hasLostNode({ verdict, streak, failures }: GuestState): boolean {
+  return verdict?.kind === 'unhealthy' && streak?.kind === 'silent' && failures > 0;
+}
+
+/** The kind of the last decision. It is stored before the names of its failed gates. */
+function decisionOn({ told }: State, guest: string): string | undefined {
+  return told[`decision ${guest}`]?.split(' ')[0];
+}
+
+/** The next run alerts that the node stays powered off. */
+function isFenceUnreported(state: State): boolean {
+  return (
+    state.lastRunAt !== null &&
+    Object.keys(state.fenced).some(
+      (place) =>
+        poweredOffTime(state, place, state.lastSeenOnline[place] ?? 0) !== null &&
+        !Object.hasOwn(state.needs, `off ${place}`),
+    )
+  );
+}
+
+/** Divides a target's due entries. Those in neither list keep waiting. A program receives every event at once. */
+export function bundle<T extends { readonly notice: Notice }>(
+  { via, topics }: NotifyTarget,
+  due: readonly T[],
+  isOpen: (notice: Notice) => boolean,
+): { readonly send: readonly T[]; readonly drop: readonly T[] } {
+  const news = due.filter(({ notice: { follows } }) => follows === undefined || !topics.includes(follows));
+  // Whatever waits is sent along, so that no notice overtakes an older one.
+  if (via.kind === 'webhook' || via.kind === 'exec' || news.some(({ notice }) => !isOpen(notice)))
+    return { send: due, drop: [] };
+  const waits = (entry: T): boolean =>
+    news.includes(entry) || (news.length > 0 && entry.notice.joins !== undefined);
+  return { send: [], drop: due.filter((entry) => !waits(entry)) };
+}

@@ -1,0 +1,108 @@
+/** Alerts for downtime that no failure count reports: during a move, while checks are inconclusive, or unnoticed by them. Pure. */
+import type { RunResult } from '../../act/check-and-failover.ts';
+import { whyNotRunning } from '../../decide/health/stopped-copy.ts';
+import { isLeftToPeer } from '../../decide/instances.ts';
+import { maintenanceGate } from '../../decide/suspensions.ts';
+import { remainingText } from '../../decide/times/estimates.ts';
+import type { Inventory, ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { Operation } from '../../model/operation.ts';
+import type { State } from '../../model/state/state.ts';
+import { operationLabel, stepLabel } from '../../model/step-names.ts';
+import { listed } from '../../util/text.ts';
+import type { Alert } from './notices.ts';
+
+/** The wait after the grace period. With one run per minute, the alert then arrives within five minutes. */
+const PATIENCE_MS = 170_000;
+
+/**
+ * Returns `alerts`, completed so that every such guest is named. If ProxWarden has lost sight of a cluster, that alert
+ * names the guests whose checks are inconclusive.
+ */
+export function withDowntime(
+  alerts: readonly Alert[],
+  { decisions, state, observation }: RunResult,
+  { inventory, running, now }: { inventory: Inventory; running: readonly Operation[]; now: number },
+): Alert[] {
+  if (state.paused !== null) return [...alerts];
+  const sight = alerts.find(({ key }) => key === 'sight');
+  const unseen = new Map<string, boolean>();
+  const own = decisions.flatMap((decision): Alert[] => {
+    const { container, current } = decision;
+    const [guest, record] = [inventory.guests[container], state.containers[container]];
+    if (guest === undefined || record?.verdict == null || isLeftToPeer(decision)) return [];
+    if (maintenanceGate({ state, observation, container, current, now }) !== null) return [];
+    const { verdict, firstFailureAt } = record;
+    const op = running.find((each) => each.container === container && each.kind === 'failover');
+    const alert = (title: string, text: string, next: string): Alert => ({
+      key: `down ${container}`,
+      container,
+      title: `${container} ${title}`,
+      text,
+      next,
+    });
+    const hasAlert = alerts.some(({ key }) => key === `container ${container}`);
+    // An old copy that runs in its place has an alert with other advice.
+    const stopped = op === undefined && !hasAlert ? whyNotRunning(record, observation, op) : null;
+    if (stopped !== null) {
+      const text = `${stopped}, but something else passes its checks`;
+      const next = 'free its address from the other machine, then start the guest in Proxmox VE';
+      return [{ ...alert('is stopped', text, next), delayMs: PATIENCE_MS }];
+    }
+    if (firstFailureAt === null) return [];
+    const isOverdue =
+      now >= graceEnd(guest, current?.cluster ?? guest.cluster, firstFailureAt, state) + PATIENCE_MS;
+    // A failover after a failure has been announced, and an operation that has to wait has its own alert.
+    if (op !== undefined)
+      return isOverdue && op.data.detectedAt === null && !hasAlert
+        ? [
+            alert(
+              'is still down',
+              progressText(op, now),
+              `to follow it, run \`proxwarden history ${container}\``,
+            ),
+          ]
+        : [];
+    if (verdict.kind !== 'inconclusive' || record.stoppedByHand !== null) return [];
+    if (sight !== undefined) unseen.set(container, isOverdue);
+    return isOverdue && sight === undefined
+      ? [
+          alert(
+            'may be down',
+            verdict.reason,
+            'ProxWarden takes no action; run `proxwarden check` for details',
+          ),
+        ]
+      : [];
+  });
+  return [...alerts.map((alert) => (alert === sight ? namingGuests(alert, unseen, state) : alert)), ...own];
+}
+
+/** The reboot of a node can take the quorum away, and so make the checks of its guests inconclusive. */
+function graceEnd(guest: ProtectedGuest, cluster: string, failedAt: number, { nodeStops }: State): number {
+  const reboots = Object.entries(nodeStops).flatMap(([place, { seenAt, backAt }]) =>
+    place.startsWith(`${cluster}/`) && (backAt ?? Infinity) >= failedAt ? [seenAt + guest.rebootGraceMs] : [],
+  );
+  return Math.max(failedAt + guest.serviceGraceMs, ...reboots);
+}
+
+function progressText(op: Operation, now: number): string {
+  const step = stepLabel(op.steps.at(-1)?.name ?? 'starting');
+  return `its ${operationLabel(op)} is at the step "${step}"${remainingText(op, now)}`;
+}
+
+/** `unseen`: for each guest, whether it is overdue. Only such a guest is a reason to send the alert early, or again. */
+function namingGuests(sight: Alert, unseen: ReadonlyMap<string, boolean>, { needs }: State): Alert {
+  const known = needs[sight.key];
+  const isSent = known?.toldAt != null && known.dormant !== true;
+  const parts = [...unseen].flatMap(([name, isOverdue]) =>
+    isOverdue || !isSent || known.parts?.includes(name) === true ? [name] : [],
+  );
+  return {
+    ...sight,
+    parts,
+    ...(parts.length === 0
+      ? {}
+      : { text: `${listed(parts)} may be down; ${sight.text}`, follows: undefined }),
+    ...([...unseen.values()].includes(true) ? { delayMs: 0 } : {}),
+  };
+}

@@ -1,0 +1,62 @@
+/** Alerts for pauses and maintenance. Pure. */
+import type { RunResult } from '../../act/check-and-failover.ts';
+import { LONG_SUSPENSION_MS, pauseText } from '../../decide/suspensions.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import { memberName, ownNode } from '../../model/inventory/mutual.ts';
+import { SYSTEM_AUTHOR } from '../../model/state/empty-state.ts';
+import type { Suspension } from '../../model/state/state.ts';
+import { maintenanceLine } from '../views/brakes.ts';
+import type { Alert } from './notices.ts';
+
+const OPEN_ENDED_DELAY_MS = 600_000;
+
+/**
+ * Whoever set one may have forgotten it after a day. One without an end time is
+ * reported early, so that other operators know of it.
+ */
+export function pauseAlerts(
+  { state: { paused, maintenance }, observation }: RunResult,
+  inventory: Inventory,
+  now: number,
+): Alert[] {
+  const own = ownNode(inventory);
+  const forgotten = { delayMs: LONG_SUSPENSION_MS, reminderMs: LONG_SUSPENSION_MS };
+  const patience = ({ until }: Suspension) =>
+    until === null ? { ...forgotten, delayMs: OPEN_ENDED_DELAY_MS } : forgotten;
+  const ofProxmox = Object.values(observation.clusters).flatMap(({ cluster, nodes }) =>
+    nodes.flatMap((node) => (node.maintenance === true ? [{ cluster, name: node.name }] : [])),
+  );
+  return [
+    ...(paused === null
+      ? []
+      : [
+          {
+            key: 'paused',
+            container: null,
+            title:
+              own === null
+                ? 'ProxWarden is paused, no guest is protected'
+                : `ProxWarden is paused on ${memberName(inventory, own.cluster)}`,
+            text: pauseText(paused, now),
+            next: 'to resume, run `proxwarden unpause`',
+            // No delay if ProxWarden paused itself, because no operator knows of that pause.
+            ...(paused.by === SYSTEM_AUTHOR ? {} : patience(paused)),
+          },
+        ]),
+    ...Object.entries(maintenance).map(([name, brake]) => ({
+      key: `maintenance ${name}`,
+      container: name.includes('/') ? null : name,
+      title: `${name.includes('/') ? `node ${name}` : name} is in maintenance`,
+      text: maintenanceLine(name, brake, now),
+      ...patience(brake),
+    })),
+    ...ofProxmox.map(({ cluster, name }) => ({
+      key: `maintenance mode ${cluster}/${name}`,
+      container: null,
+      title: `node ${name} is in maintenance mode`,
+      text: 'guests on this node are not failed over',
+      next: `to end it, run \`ha-manager crm-command node-maintenance disable ${name}\``,
+      ...forgotten,
+    })),
+  ];
+}

@@ -1,0 +1,43 @@
+/** Alerts for guests that are running, but would not survive the next node failure. Pure. */
+import type { RunResult } from '../../act/check-and-failover.ts';
+import { isLeftToPeer } from '../../decide/instances.ts';
+import type { Operation } from '../../model/operation.ts';
+import { isMoving } from './bundling.ts';
+import type { Alert } from './notices.ts';
+
+const DAY_MS = 86_400_000;
+/** How long the advice for the jobs waits for the remaining guests, whose copies it has to include. */
+const MOVE_WAIT_MS = 1_800_000;
+
+export function dailyCheckAlerts({ state }: RunResult): Alert[] {
+  return (state.ahead?.found ?? []).map(({ key, title, text, guests }) => ({
+    key: `ahead ${key}`,
+    container: null,
+    title,
+    text,
+    parts: guests,
+    reminderMs: 7 * DAY_MS,
+  }));
+}
+
+/** Alerts for copies that a backup or replication job misses. */
+export function jobAlerts(
+  { state, decisions }: RunResult,
+  running: readonly Operation[],
+  now: number,
+): Alert[] {
+  return decisions.flatMap((decision) => {
+    const { container } = decision;
+    const { coverage, current } = state.containers[container] ?? {};
+    if (coverage?.problem == null || coverage.vmid !== current?.vmid || isLeftToPeer(decision)) return [];
+    return {
+      key: `jobs ${container}`,
+      container,
+      title: `${container}: update the jobs in Proxmox VE`,
+      text: coverage.problem,
+      parts: [String(coverage.vmid)],
+      delayMs: isMoving({ state, running, now }) ? MOVE_WAIT_MS : 0,
+      reminderMs: DAY_MS,
+    };
+  });
+}

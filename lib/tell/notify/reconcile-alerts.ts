@@ -1,0 +1,120 @@
+/** Decides which alerts are sent, repeated or resolved in a run. Pure. */
+import { measuredIntervalMs } from '../../decide/health/poll-rate.ts';
+import type { State } from '../../model/state/state.ts';
+import { getOwn } from '../../util/lists.ts';
+import { formatDuration, formatMoment, formatSince } from '../../util/units.ts';
+import { createNotice, type Alert, type AlertContent, type Notice } from './notices.ts';
+import { resolutionOf, type Present } from './resolved.ts';
+
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+/** The first and the longest interval between reminders. */
+const URGENT = { firstMs: 4 * HOUR_MS, lastMs: DAY_MS } as const;
+const MAX_REMINDER_MS = 30 * DAY_MS;
+
+interface FoldInput extends Partial<Omit<Present, 'open'>> {
+  readonly now: number;
+  /** The reminder interval for urgent alerts; null: it grows from 4 hours to 1 day. */
+  readonly repeatMs: number | null;
+  /**
+   * Guests that are not healthy. If such a guest's alert disappears, its failure count may only have been reset, so the
+   * alert is kept and nothing is sent.
+   */
+  readonly unsettled: ReadonlySet<string>;
+}
+
+/**
+ * Compares this run's alerts with the previous run's record (`known`). Returns the new record, and notices for alerts
+ * that are new, due for a reminder, or resolved.
+ */
+export function reconcileAlerts(
+  known: State['needs'],
+  needs: readonly Alert[],
+  {
+    now,
+    repeatMs,
+    unsettled,
+    up = new Set(),
+    down = [],
+    movedAt = new Map(),
+    hasNodeReturned = false,
+  }: FoldInput,
+): { readonly ledger: State['needs']; readonly notices: readonly Notice[] } {
+  const ledger: State['needs'] = {};
+  const notices: Notice[] = [];
+  const addNotice = (
+    key: string,
+    urgency: Notice['urgency'],
+    { container, title, text, ...more }: AlertContent,
+  ): void =>
+    void notices.push({
+      ...createNotice(now, 'needs-person', urgency, container, title, text),
+      ...more,
+      key,
+    });
+  for (const { key, delayMs = 0, reminderMs, replacesDown, action, follows, joins, ...stored } of needs) {
+    const { parts, fingerprint: _, ...content } = stored;
+    const earlier = getOwn(known, key);
+    // The earlier condition has ended, and this is another one, such as the failure of the guest's new node.
+    const isAnother =
+      earlier?.dormant === true && (earlier.title !== content.title || content.container === null);
+    const before = isAnother ? undefined : earlier;
+    const coversMore = parts?.some((part) => before?.parts?.includes(part) === false) === true;
+    // If the clock was set back, restart the timer.
+    const since = Math.min(before?.since ?? now, now);
+    const toldAt = before?.toldAt == null || coversMore ? null : Math.min(before.toldAt, now);
+    const due =
+      toldAt === null
+        ? now - since >= delayMs
+        : now - toldAt >= reminderInterval(toldAt - since, reminderMs, repeatMs);
+    const lasts = toldAt === null ? '' : ` (for ${formatSince(since, now)})`;
+    if (due)
+      addNotice(`${key} ${now}`, reminderMs === undefined ? 'urgent' : 'warning', {
+        ...content,
+        ...(replacesDown === undefined ? {} : { replacesDown }),
+        ...(action === undefined ? {} : { action }),
+        ...(toldAt === null ? { follows, joins } : {}),
+        title: `${content.title}${lasts}`,
+      });
+    ledger[key] = { since, toldAt: due ? now : toldAt, ...stored };
+  }
+  const open = needs.map(({ key }) => key);
+  const raised = needs.flatMap(({ key, parts = [] }) =>
+    key.startsWith('ahead ') && !Object.hasOwn(known, key) ? parts : [],
+  );
+  for (const [key, entry] of Object.entries(known)) {
+    const { toldAt, container, title, parts } = entry;
+    if (toldAt === null || Object.hasOwn(ledger, key)) continue;
+    // Another obstacle has taken this one's place, and may only hide it.
+    if (key.startsWith('ahead ') && parts?.every((part) => raised.includes(part)) === true) continue;
+    if (container === null ? key === 'sight' && down.length > 0 : unsettled.has(container)) {
+      ledger[key] = { ...entry, dormant: true };
+      continue;
+    }
+    addNotice(`${key} over ${now}`, 'info', {
+      container,
+      ...resolutionOf({ key, title, toldAt }, { up, open, down, movedAt, hasNodeReturned }),
+    });
+  }
+  return { ledger, notices };
+}
+
+/**
+ * The notice after a day or more without a run, which could not be reported at the time. `runs`: the times of the
+ * latest runs.
+ */
+export function noticeOfGap(runs: readonly number[]): Notice[] {
+  const [before, now] = runs.slice(-2);
+  if (before === undefined || now === undefined) return [];
+  const gapMs = now - before;
+  if (gapMs < Math.max(DAY_MS, 2 * (measuredIntervalMs(runs) ?? 0))) return [];
+  const title = `ProxWarden is running again after a gap of ${formatDuration(gapMs)}`;
+  const text = `no guest was monitored or protected between ${formatMoment(before, now)} and now`;
+  return [createNotice(now, 'needs-person', 'warning', null, title, text)];
+}
+
+/** The time until the next reminder: the alert's age at the last reminder (`lastedMs`), clamped to the limits. */
+function reminderInterval(lastedMs: number, reminderMs: number | undefined, repeatMs: number | null): number {
+  if (reminderMs !== undefined) return Math.min(Math.max(reminderMs, lastedMs), MAX_REMINDER_MS);
+  return repeatMs ?? Math.min(Math.max(URGENT.firstMs, lastedMs), URGENT.lastMs);
+}

@@ -1,0 +1,86 @@
+/** The alert for clusters and guests that ProxWarden cannot see. Pure. */
+import type { RunResult } from '../../act/check-and-failover.ts';
+import { stoppingGate } from '../../decide/gate.ts';
+import { hasConnectivity } from '../../decide/health/connectivity.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import { ownNode, peerOf } from '../../model/inventory/mutual.ts';
+import { sightTitle } from '../views/sight-title.ts';
+import type { Alert } from './notices.ts';
+
+/** Brief network problems resolve on their own, so they are reported only after this time. */
+export const ALERT_DELAY_MS = 600_000;
+/** A switch restarts within this time, and a run per minute alerts in its second poll. */
+const QUORUM_ALERT_DELAY_MS = 45_000;
+
+/** One alert for loss of visibility, whether a cluster is unreachable or the observation is inconclusive. */
+export function visibilityAlerts(
+  { state, problems: all, decisions, observation }: RunResult,
+  inventory: Inventory,
+): Alert[] {
+  // If the surviving node of a two-node cluster lacks something, each blocked guest already has an alert with the fix.
+  const general = all.filter(
+    ({ container, cluster }) => container === undefined && !isReportedByPeer(inventory, observation, cluster),
+  );
+  const problems = general.filter(
+    ({ cluster }) =>
+      cluster === undefined ||
+      observation.clusters[cluster]?.leftAlone === undefined ||
+      !decisions.some(
+        (decision) =>
+          decision.kind === 'blocked' &&
+          decision.current?.cluster === cluster &&
+          stoppingGate(decision)?.gate === 'quorum',
+      ),
+  );
+  // A cluster without quorum has a separate message.
+  const isExplained = all.length > 0 && hasConnectivity(observation);
+  const texts = [
+    ...(state.inconclusive === null || isExplained
+      ? []
+      : ['no service is reachable; check the network of the ProxWarden host']),
+    ...problems.map(({ text }) => text),
+  ];
+  const next = problems.find((problem) => problem.next !== undefined)?.next;
+  const blind = state.inconclusive !== null || problems.some(({ kind }) => kind === 'sight');
+  const title = blind ? sightTitle(state, observation) : 'ProxWarden requires action';
+  return texts.length === 0
+    ? []
+    : [
+        {
+          key: 'sight',
+          container: null,
+          title,
+          text: texts.join('; '),
+          ...(next === undefined ? {} : { next }),
+          delayMs: problems.some(({ urgent }) => urgent === true) ? QUORUM_ALERT_DELAY_MS : ALERT_DELAY_MS,
+          ...(problems.length === texts.length &&
+          problems.every(({ cluster }) => isKnownOutage(state, cluster))
+            ? { follows: 'down' }
+            : {}),
+        },
+      ];
+}
+
+/** Whether the failure of a stand-alone node has been reported with its guests. */
+function isKnownOutage({ clusters, containers }: RunResult['state'], cluster = ''): boolean {
+  const since = clusters[cluster]?.silent?.since;
+  return (
+    since !== undefined &&
+    Object.values(containers).some(({ current, down, lastFailoverAt }) =>
+      current?.cluster === cluster ? down : (lastFailoverAt ?? 0) > since,
+    )
+  );
+}
+
+/** In a mutual pair, an API that is down is reported from the other node, which sees that too. */
+function isReportedByPeer(
+  inventory: Inventory,
+  { clusters }: RunResult['observation'],
+  cluster = '',
+): boolean {
+  return (
+    cluster === ownNode(inventory)?.cluster &&
+    clusters[peerOf(inventory, cluster)?.cluster ?? '']?.via != null &&
+    clusters[cluster]?.endpoints.every(({ failure }) => failure === 'network') === true
+  );
+}

@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { NotifyTarget } from '../../../../lib/model/inventory/notify.ts';
+import { emptyGuestState, emptyState } from '../../../../lib/model/state/empty-state.ts';
+import { bundle, isEventOpen } from '../../../../lib/tell/notify/bundling.ts';
+import { composeMessage } from '../../../../lib/tell/notify/message.ts';
+import { about, NOW } from './about.ts';
+
+const url = { kind: 'url', url: 'http://notify.invalid/' } as const;
+const PHONE: NotifyTarget = { name: 'phone', topics: ['down', 'failover'], via: { kind: 'ntfy', url } };
+const started = { notice: about('started', { topic: 'failover', follows: 'down' }) };
+const done = { notice: about('done', { topic: 'failover', joins: 'move' }) };
+const sent = (target: NotifyTarget, due: readonly (typeof done)[]): string[] =>
+  bundle(target, due, ({ joins }) => joins !== undefined).send.map(({ notice }) => notice.title);
+
+test('a webhook receives every event at once, and a phone waits', () => {
+  const via = { kind: 'webhook', url, method: 'POST', headers: {} } as const;
+  assert.deepEqual(sent({ ...PHONE, via }, [started, done]), ['started', 'done']);
+  assert.deepEqual(
+    bundle(PHONE, [started, done], () => true),
+    { send: [], drop: [started] },
+  );
+});
+
+test('a notice is left out only for a target that receives the one it follows', () => {
+  assert.deepEqual(sent({ ...PHONE, topics: ['failover'] }, [started]), ['started']);
+});
+
+test('a failure does not wait, and takes the waiting notices along', () => {
+  assert.deepEqual(sent(PHONE, [done, { notice: about('failed') }]), ['done', 'failed']);
+});
+
+test('guests that count as down in different polls share a message, unless that takes 30 seconds', () => {
+  const state = emptyState();
+  state.containers['db'] = {
+    ...emptyGuestState(),
+    failures: 1,
+    verdict: { kind: 'unhealthy', reason: '' },
+    streak: { kind: 'silent', since: NOW },
+  };
+  const first = about('pve1 is down (1 guest)', {
+    topic: 'needs-person',
+    joins: 'outage',
+    replacesDown: true,
+    action: { kind: 'failover', place: 'home/pve1' },
+  });
+  assert.deepEqual(
+    [10_000, 30_000].map((ms) => isEventOpen(first, { state, running: [], now: NOW + ms })),
+    [true, false],
+  );
+  const second = { ...first, container: 'db', at: NOW + 10_000, title: 'pve1 is down (2 guests)' };
+  assert.equal(composeMessage([first, second]).title, second.title);
+});

@@ -1,0 +1,23 @@
+- default output
+- cron
+- expect page ok
+- run maintenance dns --for 5d
+- crash 103
+- wait 12h
+- cron
+- back up 102 on nas
+- wait 12h
+- cron
+- expect mail /\] web would not be failed over.*`proxwarden backup web`/
+- expect required web would not be failed over if its node failed now
+- expect page warn
+- wait 16h
+- cron
+- expect mail /web and db would not be failed over/
+- start 103 by hand
+- run maintenance end dns
+- run backup web db dns
+- wait 1h
+- cron
+- expect mail /daily check passes/
+- expect page ok

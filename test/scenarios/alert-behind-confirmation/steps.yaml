@@ -1,0 +1,7 @@
+- default output
+- cron
+- wait 12h
+- cron
+- wait 12h
+- cron
+- expect mail /`proxwarden backup web db dns`/

@@ -1,0 +1,15 @@
+- default output
+- back up 101 on nas
+- back up 102 on nas
+- back up 103 on nas
+- cron
+- expect audit web stays-down
+- expect audit db stays-down
+- expect finding backup-storage-local
+- expect no finding backup-missing
+- run audit
+- wait 12h
+- cron
+- wait 12h
+- cron
+- expect mail /nas.*marked as shared/

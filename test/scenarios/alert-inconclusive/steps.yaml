@@ -1,0 +1,10 @@
+- default output
+- cron
+- at 10.0.0.101:80 nothing
+- at 10.0.0.102:5432 nothing
+- cron 5
+- expect subjects db and web may be down
+- at 10.0.0.101:80 lab
+- at 10.0.0.102:5432 lab
+- cron
+- expect subjects db and web are up

@@ -1,0 +1,11 @@
+- default output
+- cron
+- kill pve1
+- cron 3
+- run failover --node pve1 --confirm-off pve1
+- cron 2
+- expect mail /backup.nightly .*1000101/
+- job nightly covers 101,102,103,1000101,1000102,1000103
+- wait 15m
+- cron
+- expect subjects pve1 is down | failover done | update the jobs

@@ -1,0 +1,24 @@
+- default output
+- cron on pve1 pve2, 2 times
+- join
+- kill pve1
+- cron on pve1 pve2, 3 times
+- join
+- as pve2
+- run failover --node pve1 --confirm-off pve1
+- cron 2
+- wait 10m
+- cron
+- expect subjects pve1 is down | failover done
+- wait 12h
+- cron
+- wait 12h
+- cron
+- expect 1 mails of /`proxwarden backup web db`/
+- run backup web db
+- expect exit 0
+- expect subjects unreachable | would not be failed over
+- revive pve1
+- cron on pve1 pve2, 2 times
+- join
+- expect subjects ^(?!.*(normally|gap)).*pve1 is back

@@ -1,0 +1,13 @@
+- default output
+- cron
+- fill local on pve2
+- fill local on pve3
+- wait 12h
+- cron
+- wait 12h
+- cron
+- expect mail /web, db and dns would not be failed over.*free/
+- kill pve3
+- wait 1h
+- cron
+- expect mail /^(?!.*Resolved).*web, db and dns would stay down/

@@ -1,0 +1,17 @@
+- default output
+- cron
+- kill pve1
+- kill pve2
+- kill pve3
+- cron 5
+- expect mail /db, dns and web/
+- expect subjects cannot monitor
+- revive pve1
+- revive pve2
+- revive pve3
+- cron 4
+- expect subjects ^(?!.*Resolved).*db and web
+- start 101 by hand
+- start 102 by hand
+- cron 3
+- expect subjects Resolved

@@ -1,0 +1,12 @@
+- default output
+- cron
+- run failover web --planned --yes &
+- wait 30s
+- expect nothing runs of web
+- expect health web unhealthy
+- cron 5
+- expect subjects web is still down
+- expect page bad
+- join
+- cron 3
+- expect subjects web is up

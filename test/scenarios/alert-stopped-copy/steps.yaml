@@ -1,0 +1,11 @@
+- default output
+- cron
+- at 10.0.0.101:80 ok
+- crash 101
+- cron 5
+- expect health web unhealthy
+- expect subjects web is stopped
+- expect page bad
+- expect health db healthy
+- wait 1h
+- expect health db unknown

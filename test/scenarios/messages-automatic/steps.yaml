@@ -1,0 +1,8 @@
+- default output
+- cron
+- kill pve1
+- cron 12 --detach
+- join
+- plug pve1 on
+- cron 3
+- expect subjects are down | powered off | pve1 is back

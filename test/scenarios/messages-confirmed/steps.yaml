@@ -1,0 +1,16 @@
+- default output
+- cron
+- kill pve1
+- cron 3
+- expect outage of pve1 on the page
+- run failover --node pve1 --confirm-off pve1 &
+- cron 6
+- join
+- cron 2
+- revive pve1
+- cron 2
+- run failback --node pve1 --yes &
+- cron 6
+- join
+- cron 2
+- expect subjects pve1 is down | (?=.*web)(?=.*db)(?=.*dns) | pve1 is back | (?=.*web)(?=.*db)(?=.*dns).*failback done

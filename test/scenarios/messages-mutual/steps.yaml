@@ -1,0 +1,23 @@
+- default output
+- cron on pve1 pve2, 2 times
+- join
+- reboot pve1
+- cron on pve1 pve2, 5 times
+- join
+- expect running web on pve1
+- expect no mail
+- kill pve1
+- cron on pve1 pve2, 3 times
+- join
+- as pve2
+- run failover --node pve1 --confirm-off pve1
+- cron 2
+- wait 10m
+- cron
+- revive pve1
+- cron on pve1 pve2, 3 times
+- join
+- run failback --node pve1 --yes
+- cron on pve1 pve2, 3 times
+- join
+- expect subjects pve1 is down | failover done | pve1 is back | failback done
