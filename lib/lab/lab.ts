@@ -191,6 +191,8 @@ export class Lab implements LabControl {
     | 'add'
     | 'addDisk'
     | 'harmed'
+    | 'isFull'
+    | 'archives'
     | 'restores'
     | 'expired'
   > {

@@ -1,0 +1,49 @@
+/**
+ * Plays random stories of an owner who has the inventory that `init` wrote, no plugs, and sees only notifications.
+ * `DEFAULT_RUNS=200 npm test -- default-setup` plays that many new ones, `DEFAULT_SEED=7` replays one, and `SOAK=1` adds
+ * a year in each topology.
+ */
+import assert from 'node:assert/strict';
+import { randomInt } from 'node:crypto';
+import { after, describe, test } from 'node:test';
+import { inWorker, serve, Workers } from '../../scenarios/harness/workers.ts';
+import { TOPOLOGIES } from './default-setup/setups.ts';
+import { drawStory, drawYear, playStory, titleOf, type Story } from './default-setup/story.ts';
+
+/** One story for each topology. */
+const SAMPLE = [2, 5, 8, 20, 67];
+const { DEFAULT_SEED, DEFAULT_RUNS, SOAK, LOG_LINES = '80' } = process.env;
+
+/** `task`: a seed, or the topology of a year. */
+function storyOf(task: string): Story {
+  const topology = TOPOLOGIES.find((name) => name === task);
+  return topology === undefined ? drawStory(Number(task)) : drawYear(TOPOLOGIES.indexOf(topology), topology);
+}
+
+function tasks(): string[] {
+  if (DEFAULT_SEED !== undefined) return [DEFAULT_SEED];
+  const seeds =
+    DEFAULT_RUNS === undefined
+      ? SAMPLE
+      : Array.from({ length: Number(DEFAULT_RUNS) }, () => randomInt(2 ** 31));
+  return [...seeds.map(String), ...(SOAK === '1' ? TOPOLOGIES : [])];
+}
+
+/** Returns the violations, with the log up to the first one. */
+async function play(task: string): Promise<string> {
+  const { faults, log } = await playStory(storyOf(task));
+  const lines = log.slice(0, log.indexOf(' FAULT ')).split('\n');
+  return faults.length === 0 ? '' : [...faults, ...lines.slice(-Number(LOG_LINES))].join('\n');
+}
+
+if (inWorker) serve(play);
+else
+  describe('the default setup', { concurrency: true }, () => {
+    const workers = new Workers(import.meta.url, DEFAULT_RUNS === undefined ? 1 : 2);
+    after(() => workers.close());
+    for (const task of tasks())
+      test(`DEFAULT_SEED=${task}: ${titleOf(storyOf(task))}`, async () => {
+        const report = await workers.run(task);
+        assert.ok(report === '', report);
+      });
+  });

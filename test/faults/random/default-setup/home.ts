@@ -1,0 +1,183 @@
+/** A home after `init`: the installed service runs each minute, and the invariants are checked as time passes. */
+import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { serviceFiles } from '../../../../lib/features/setup/install/service-files.ts';
+import { BootRule } from '../../../scenarios/harness/boot-rule.ts';
+import { NTFY_HOST, NTFY_TOPIC } from '../../../scenarios/harness/ntfy.ts';
+import { SilenceRule, type Notification } from '../../../scenarios/harness/silence-rule.ts';
+import { Stage } from '../../../scenarios/harness/stage.ts';
+import { carryOut } from '../../../scenarios/harness/steps.ts';
+import { password } from '../../../secrets.ts';
+import { ADDRESSES, NAMES, worldFor, type Setup } from './setups.ts';
+import { atTerminal } from './terminal.ts';
+
+const TICK_MS = 10_000;
+const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
+
+export interface Received extends Notification {
+  readonly buttons: readonly string[];
+}
+
+/** The command of the systemd unit, without its directories. */
+function serviceCommand(): string {
+  const paths = { node: '/node', program: '/program', inventory: '/i', state: '/s', writes: [], reads: [] };
+  const [unit] = serviceFiles('systemd', {
+    ...paths,
+    user: 'u',
+    allowedHooks: '',
+    every: '10s',
+    confined: false,
+  });
+  const [, words] =
+    /^ExecStart=.*(check-and-failover .*?) --inventory/m.exec(unit?.text.replaceAll('"', '') ?? '') ?? [];
+  assert.ok(words !== undefined, 'the unit runs no check-and-failover');
+  return words;
+}
+const SERVICE = serviceCommand();
+
+export class Home {
+  readonly setup: Setup;
+  readonly stage: Stage;
+  readonly inbox: Received[] = [];
+  readonly silence: SilenceRule;
+  /** The violations so far. A story continues after one, so that it cannot hide others. */
+  readonly faults = new Set<string>();
+  /** The hosts whose service does not start. */
+  readonly brokenHosts = new Set<string>();
+  readonly #boots: BootRule;
+  #lastMinute = 0;
+
+  constructor(setup: Setup) {
+    this.setup = setup;
+    let drawn = 0;
+    const hex = (bytes: number): string =>
+      createHash('sha512')
+        .update(String((drawn += 1)))
+        .digest('hex')
+        .slice(0, 2 * bytes);
+    const stage = (this.stage = new Stage(worldFor(setup), { inventory: '', hex }));
+    stage.verbose = false;
+    stage.certificatesEnd = stage.clock.now() + 700 * 24 * HOUR_MS;
+    stage.ntfy.onReceived = ({ title, message, actions }) =>
+      this.#receive({
+        at: stage.clock.now(),
+        title,
+        text: message,
+        buttons: actions.map(({ label }) => label),
+      });
+    this.#boots = new BootRule(stage, NAMES);
+    this.silence = new SilenceRule(stage, NAMES, this.inbox);
+  }
+
+  /** Runs `init`, and presses Enter wherever that is an answer. */
+  async init(): Promise<void> {
+    const { stage, setup } = this;
+    rmSync(join(stage.folder, 'inventory', 'home.yaml'));
+    const { onReceived } = stage.ntfy;
+    stage.ntfy.onReceived = ({ actions }) => void (actions.length > 0 && stage.ntfy.press(/./));
+    stage.who = this.hosts[0] ?? '';
+    const { output } = await atTerminal(stage, `init --token-file ${join(stage.folder, 'home.token')}`, [
+      [/Address of one node/, ADDRESSES.pve1],
+      [/Address of the second node/, ADDRESSES.pve2],
+      [/Password of root/, password('root')],
+      [/Where should alerts go/, setup.alerts === 'email' ? 'email' : 'ntfy'],
+      [/URL of the topic/, `http://${NTFY_HOST}/${NTFY_TOPIC}`],
+      [/Recipient address/, 'anna@example.org'],
+      [/Mail server/, 'smtp://10.0.0.25:587'],
+      [/fingerprint match|Enable the buttons|Turn onboot off/, 'yes'],
+      [/Install the service/, 'no'],
+    ]);
+    assert.match(output, /not monitored yet/, 'init has not reached its last step');
+    stage.ntfy.onReceived = onReceived;
+    stage.mails.splice(0);
+    await stage.clock.advance(MINUTE_MS - (stage.clock.now() % MINUTE_MS));
+    await this.minutes(1);
+  }
+
+  /** The ProxWarden hosts that have power. */
+  get hosts(): string[] {
+    return this.setup.topology === 'mutual' ? this.nodes.filter((node) => this.isOn(node)) : ['a'];
+  }
+
+  get nodes(): string[] {
+    return [...this.stage.network.nodes.values()];
+  }
+
+  get down(): string[] {
+    return NAMES.filter((name) => this.silence.serving(name) === undefined);
+  }
+
+  isOn(node: string): boolean {
+    return this.stage.labs
+      .of(node)
+      .nodeStatus()
+      .some(({ name, power }) => name === node && power === 'on');
+  }
+
+  /** Carries out steps of a scenario. */
+  async step(...steps: string[]): Promise<void> {
+    for (const step of steps) {
+      if (/^(reboot|shutdown|revive) /.test(step)) this.silence.startRebootGrace();
+      await carryOut(this.stage, step);
+    }
+  }
+
+  expect(isTrue: boolean, fault: string): void {
+    if (isTrue || this.faults.has(fault)) return;
+    this.faults.add(fault);
+    this.stage.note('FAULT', fault);
+  }
+
+  /** Lets that many minutes pass, or fewer if `isDone`. */
+  async minutes(count: number, isDone = (): boolean => false): Promise<void> {
+    for (let n = 0; n < count * 6 && !isDone(); n += 1) await this.tick();
+  }
+
+  /** Lets hours pass. To save CPU time, the service runs for only one minute of every twelve hours, or of 23 in a long stretch. */
+  async hours(count: number): Promise<void> {
+    const { clock } = this.stage;
+    const step = count > 72 ? 23 : 12;
+    for (let left = count; left > 0; left -= step) {
+      await clock.advance(Math.min(left, step) * HOUR_MS - (clock.now() % MINUTE_MS));
+      await this.minutes(1);
+    }
+  }
+
+  /** Lets up to ten seconds pass. */
+  async tick(): Promise<void> {
+    const { stage, brokenHosts } = this;
+    const { clock } = stage;
+    const minute = Math.floor(clock.now() / MINUTE_MS);
+    if (minute !== this.#lastMinute) for (const host of this.hosts) this.#startService(host);
+    this.#lastMinute = minute;
+    await clock.advance(TICK_MS - (clock.now() % TICK_MS));
+    for (const { at, subject, text } of stage.mails.splice(0))
+      this.#receive({ at, title: subject.replace('[ProxWarden] ', ''), text, buttons: [] });
+    if (clock.now() % MINUTE_MS === 0) stage.rules.check('');
+    for (const fault of [
+      ...this.#boots.violations((node) => !brokenHosts.has(node)),
+      ...this.silence.violations(),
+    ])
+      this.expect(false, fault);
+  }
+
+  #startService(host: string): void {
+    const { stage } = this;
+    // A timer does not start a unit that is still running.
+    const isRunning = [...stage.machines.alive.values()].some(
+      ({ name, command }) => name === host && command === SERVICE,
+    );
+    if (isRunning || this.brokenHosts.has(host)) return;
+    stage.who = host;
+    stage.background(SERVICE.split(' '));
+  }
+
+  #receive(message: Received): void {
+    this.inbox.push(message);
+    const { title, text, buttons, at } = message;
+    this.stage.note('inbox', [title, text, ...buttons.map((label) => `[ ${label} ]`)].join('\n'), at);
+  }
+}

@@ -1,0 +1,82 @@
+/** Draws and plays a story of the default setup. */
+import * as fc from 'fast-check';
+import { Owner } from './advice.ts';
+import { EPISODES, type Scene } from './episodes.ts';
+import { Home } from './home.ts';
+import { GUESTS, TOPOLOGIES, type Setup } from './setups.ts';
+
+export interface Story extends Setup {
+  readonly episodes: readonly {
+    readonly name: string;
+    readonly guest: Scene['guest'];
+    /** The quiet time before it. */
+    readonly hours: number;
+    /** When it begins within the service's minute. */
+    readonly second: number;
+  }[];
+}
+
+export function drawStory(seed: number, length = 1 + (seed % 2)): Story {
+  const episode = fc.record({
+    name: fc.constantFrom(...Object.keys(EPISODES)),
+    guest: fc.constantFrom(...GUESTS),
+    hours: fc.integer({ min: 0, max: 12 }),
+    second: fc.integer({ min: 0, max: 50 }),
+  });
+  const stories = fc.record<Story>({
+    topology: fc.constantFrom(...TOPOLOGIES),
+    alerts: fc.constantFrom('buttons', 'email'),
+    job: fc.constantFrom('none', 'all guests', 'vmids'),
+    isLarge: fc.constantFrom(false, false, false, true),
+    episodes: fc.array(episode, { minLength: length, maxLength: length }),
+  });
+  // The first values of neighboring seeds are similar.
+  const story = fc.sample(stories, { seed, numRuns: 3, unbiased: true }).at(-1);
+  if (story === undefined) throw new Error('no story was drawn');
+  return story;
+}
+
+/** A year with an episode in each month. */
+export function drawYear(seed: number, topology: Setup['topology']): Story {
+  const { episodes, ...setup } = drawStory(seed, 12);
+  return { ...setup, topology, episodes: episodes.map((one) => ({ ...one, hours: 30 * 24 + one.hours })) };
+}
+
+export function titleOf({ topology, alerts, job, isLarge, episodes }: Story): string {
+  const events = episodes.map(({ name, guest }) => `${name} (${guest.name})`);
+  return `${topology}, ${alerts}, job: ${job}${isLarge ? ', large' : ''}: ${events.join(', ')}`;
+}
+
+export async function playStory(story: Story): Promise<{ faults: string[]; log: string }> {
+  const home = new Home(story);
+  const owner = new Owner(home);
+  try {
+    await home.init();
+    for (const { name, guest, hours, second } of story.episodes) {
+      await quietTime(home, hours);
+      await home.minutes(second / 60);
+      home.stage.note('then', `episode: ${name} (${guest.name})`);
+      owner.forget();
+      await EPISODES[name]?.({ home, owner, guest });
+      await home.minutes(1);
+    }
+    home.stage.check();
+  } catch (error) {
+    home.expect(false, error instanceof Error ? error.message : String(error));
+  }
+  const log = home.stage.finish();
+  for (const runner of home.stage.machines.alive.values()) runner.die();
+  home.stage.close();
+  return { faults: [...home.faults], log };
+}
+
+/** The last episode may still be resolved, and the first week is summarized. After that, nothing is worth a message. */
+async function quietTime(home: Home, hours: number): Promise<void> {
+  const settled = home.stage.clock.now() + 9 * 24 * 3_600_000;
+  await home.hours(hours);
+  for (const { at, title, text } of home.inbox)
+    home.expect(
+      at < settled || (home.setup.topology === 'two-nodes' && text.includes('add a QDevice')),
+      `"${title}" was sent although all is well`,
+    );
+}

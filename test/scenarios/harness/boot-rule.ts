@@ -1,0 +1,53 @@
+/** Invariant 16: a guest that Proxmox VE would have started at a boot starts, unless that could be unsafe. */
+import { isDrillVmid } from '../../../lib/model/copies/drill.ts';
+import type { Stage } from './stage.ts';
+
+/** The service starts within a minute, and the guests start one after the other. */
+const START_WITHIN_MS = 3 * 60_000;
+
+export class BootRule {
+  readonly #stage: Stage;
+  /** The node on which each guest last ran, and which therefore has its newest data. */
+  readonly #lastNode = new Map<string, string>();
+  /** The guests whose node has been off, and since when nothing has stood in the way of their start. */
+  readonly #due = new Map<string, number | null>();
+
+  /** `names`: the guests that had "Start at boot" before ProxWarden was set up. */
+  constructor(stage: Stage, names: readonly string[]) {
+    this.#stage = stage;
+    const follow = (): void => {
+      for (const { hostname, node, vmid } of stage.labs.running()) {
+        if (!names.includes(hostname) || isDrillVmid(vmid)) continue;
+        this.#lastNode.set(hostname, node);
+        this.#due.delete(hostname);
+      }
+      const nodes = stage.labs.all.flatMap((lab) => lab.nodeStatus());
+      for (const [guest, node] of this.#lastNode)
+        if (nodes.some(({ name, power }) => name === node && power === 'off')) this.#due.set(guest, null);
+    };
+    for (const lab of stage.labs.all) lab.onChange(follow);
+    follow();
+  }
+
+  /** `isServed`: whether the service for a node's guests runs. If it does not, invariant 17 demands an alert. */
+  violations(isServed: (node: string) => boolean): string[] {
+    const now = this.#stage.clock.now();
+    return [...this.#due].flatMap(([name, since]) => {
+      const node = this.#lastNode.get(name) ?? '';
+      const from = this.#isSafe(node) && isServed(node) ? (since ?? now) : null;
+      this.#due.set(name, from);
+      return from !== null && now - from >= START_WITHIN_MS
+        ? [`16: ${name} has not started after the boot of ${node}`]
+        : [];
+    });
+  }
+
+  /** A cluster knows all copies once it has quorum. A stand-alone node must be able to ask the others. */
+  #isSafe(node: string): boolean {
+    return this.#stage.labs.all.every((lab) =>
+      lab
+        .nodeStatus()
+        .some((n) => (n.name === node || !lab.hasNode(node)) && n.api && n.quorate && n.network === 'up'),
+    );
+  }
+}
