@@ -64,7 +64,7 @@ export function isShownInStatus(key: string): boolean {
 }
 
 /** Why a guest is not protected, and the operator's next step. */
-type AlertReason = Pick<Alert, 'text' | 'next' | 'delayMs' | 'replacesDown' | 'action'> & {
+type AlertReason = Pick<Alert, 'text' | 'next' | 'delayMs' | 'replacesDown' | 'action' | 'parts'> & {
   readonly title?: string;
 };
 
@@ -94,7 +94,7 @@ function guestAlerts(result: RunResult, inventory: Inventory, now: number): Aler
       title: `${container} requires action`,
       ...all[0],
       // The failure of its node is news, even if the guest already has an alert.
-      parts: all.flatMap(({ action }) => action?.place ?? []),
+      parts: all.flatMap(({ action, parts = [] }) => action?.place ?? parts),
       joins: 'outage' as const,
       text: all.map(({ text }) => text).join('; '),
       ...(next === undefined ? {} : { next }),
@@ -169,6 +169,8 @@ function whyBlocked(decision: Decision): AlertReason {
   return {
     text: `${event}${stuck === undefined ? why : plainEvidence(stuck)}`,
     ...(next === null ? {} : { next }),
+    // Once the last obstacle is gone, the operator needs the command that is left.
+    ...(stuck?.gate === 'auto' && offline === undefined ? { parts: ['auto'] } : {}),
     ...(isAwaitingPeer(decision) ? silentPeerAlert(decision) : {}),
   };
 }

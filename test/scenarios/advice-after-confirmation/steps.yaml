@@ -1,0 +1,12 @@
+- default output
+- cron 2
+- kill pve2
+- cron 3
+- run failover --node pve2 --confirm-off pve2 --yes
+- wait 2h
+- crash 101
+- cron 4
+- expect mail /proxwarden fence confirm/
+- run fence confirm pve2/pve2
+- cron 2
+- expect mail /`pct start 101` on pve1/
