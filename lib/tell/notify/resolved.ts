@@ -39,6 +39,11 @@ export function resolutionOf(
   const otherwise = resolved(`${name} requires no action`);
   const earlier = `no longer applies: ${title}`;
   const isUnprotected = open.some((other) => other.startsWith('ahead '));
+  // A title that names no guest or node would also seem to end the warnings of the daily check.
+  const general = (now: string, text = ''): Resolution => ({
+    ...resolved(now, text),
+    ...(isUnprotected ? { title: now } : {}),
+  });
   switch (kind) {
     case 'container':
     case 'stopped-by-hand':
@@ -51,7 +56,7 @@ export function resolutionOf(
     case 'jobs':
       return { ...resolved(`${name} needs no job update`), follows: 'needs-person' };
     case 'space':
-      return resolved('a storage has enough free space again', earlier);
+      return general('a storage has enough free space again', earlier);
     case 'again':
       return up.has(subject) ? resolved(`${name} is stable`) : otherwise;
     case 'off':
@@ -76,11 +81,11 @@ export function resolutionOf(
       };
     }
     case 'paused':
-      return resolved('ProxWarden is no longer paused');
+      return general('ProxWarden is no longer paused');
     case 'maintenance':
       return resolved(`${name} is out of maintenance${rest.length > 1 ? ' mode' : ''}`);
     case 'inventory':
-      return resolved('the inventory is valid');
+      return general('the inventory is valid');
     case 'ahead':
       return {
         ...(isUnprotected

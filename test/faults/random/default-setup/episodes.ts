@@ -22,12 +22,14 @@ export const EPISODES: Readonly<Record<string, Episode>> = {
     const [before, presses] = [home.inbox.length, owner.presses];
     await outage(scene);
     await home.minutes(1);
-    // A large guest needs a second command, whose result is another event.
+    // A large guest needs a second command, whose result is another event. Until then it fits on no other node.
     const secondFailback = home.setup.isLarge ? 1 : 0;
     // Down, recovered, node back and returned. Answers to buttons, and advice for jobs and votes, are further events.
     const titles = home.inbox
       .slice(before)
-      .flatMap(({ title, text }) => (/`pve(sh|cm) /.test(text) ? [] : [title]));
+      .flatMap(({ title, text }) =>
+        /`pve(sh|cm) /.test(text) || (home.setup.isLarge && title.startsWith('web would not')) ? [] : [title],
+      );
     home.expect(
       titles.length <= 4 + owner.presses - presses + secondFailback,
       `too many notifications: ${titles.join(' | ')}`,

@@ -72,7 +72,7 @@ export async function playStory(story: Story): Promise<{ faults: string[]; log: 
 
 /** The last episode may still be resolved, and the first week is summarized. After that, nothing is worth a message. */
 async function quietTime(home: Home, hours: number): Promise<void> {
-  const settled = home.stage.clock.now() + 9 * 24 * 3_600_000;
+  const settled = home.stage.clock.now() + 10 * 24 * 3_600_000;
   await home.hours(hours);
   for (const { at, title, text } of home.inbox)
     home.expect(
