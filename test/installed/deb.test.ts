@@ -17,8 +17,7 @@ test(
     const run = (file: string, ...words: string[]): string =>
       execFileSync(file, words, {
         encoding: 'utf8',
-        // Compression would take three seconds each time.
-        env: { PATH: process.env['PATH'], HOME: folder, DPKG_DEB_COMPRESSOR_LEVEL: '0' },
+        env: { PATH: process.env['PATH'], HOME: folder },
       }).trim();
     const deb = run('bash', 'scripts/package/deb.sh', folder);
     const bytes = readFileSync(deb);
