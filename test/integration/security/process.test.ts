@@ -13,7 +13,7 @@ const has = (program: string): boolean => spawnSync(program, ['-V']).status === 
 
 test(
   'validate executes nothing and opens no socket',
-  { skip: has('needs strace') ? false : 'there is no strace' },
+  { skip: has('strace') ? false : 'needs strace' },
   (t) => {
     const log = join(tempFolder(t), 'calls');
     const ran = spawnSync(
