@@ -56,10 +56,13 @@ export function vouchedNames(socket: TLSSocket): string[] {
     .flatMap((entry) => /^DNS:((?:\*\.)?[a-z0-9][a-z0-9.-]*)$/i.exec(entry)?.[1]?.toLowerCase() ?? []);
 }
 
+/** Node.js 24 recommends one of its own flags, which an owner cannot pass to the service. */
+const NODE_ADVICE = /; if the root CA .*--use-system-ca/;
+
 /** Adds advice for the server's owner to the error of a failed handshake. */
 export function withCertificateHint(why: string): string {
   return /self-signed certificate|unable to (get|verify)\b.*\bcertificate/.test(why)
-    ? `${why}; if you trust this server, pin its certificate with tls: { fingerprint: … }`
+    ? `${why.replace(NODE_ADVICE, '')}; if you trust this server, pin its certificate with tls: { fingerprint: … }`
     : why;
 }
 
