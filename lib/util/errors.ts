@@ -3,7 +3,7 @@
  * guest, node or storage, why, and what to do next. Everything else that is thrown is a bug.
  */
 
-/** Exit codes, as documented in docs/commands.md. Unknown codes must be treated as failure. */
+/** Exit codes, as documented in docs/reference/commands.md. Unknown codes must be treated as failure. */
 export const EXIT = {
   ok: 0,
   failed: 1,

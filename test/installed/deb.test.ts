@@ -48,7 +48,9 @@ test(
     const doc = join(root, 'usr/share/doc/proxwarden');
     for (const page of [
       'README.md',
-      ...readdirSync('docs').flatMap((file) => (file.endsWith('.md') ? `docs/${file}` : [])),
+      ...readdirSync('docs', { recursive: true, encoding: 'utf8' }).flatMap((file) =>
+        file.endsWith('.md') ? `docs/${file}` : [],
+      ),
     ])
       for (const [, link = ''] of readFileSync(join(doc, page), 'utf8').matchAll(/\]\(([^)#\s]+)/g))
         if (!link.startsWith('http'))

@@ -1,5 +1,5 @@
 /**
- * Runs a failover step by step (docs/how-it-works.md, “From a failed check to a failover”), with the identity
+ * Runs a failover step by step (docs/reference/how-it-works.md, “From a failed check to a failover”), with the identity
  * `new-vmid` or `same-vmid` (move-config.ts). Every step is journaled first and is idempotent. A failover that cannot
  * finish is rolled back, as long as the copy's start has not been requested.
  */

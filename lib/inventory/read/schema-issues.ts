@@ -95,7 +95,7 @@ function finding(issue: Issue, base: YamlPath, data: JsonMap): SchemaFinding[] {
     case 'invalid_element':
       return [{ path, ...splitMessage(issue.message), isKey: false }];
     default:
-      return plain('is not valid', 'see docs/inventory-keys.md');
+      return plain('is not valid', 'see docs/reference/inventory-keys.md');
   }
 }
 

@@ -114,7 +114,7 @@ const failoverShape = {
     .enum(['fenced', 'stopped', 'offline-accepted'])
     .optional()
     .describe(
-      'Minimum proof that the original is not running. offline-accepted also accepts an unreachable node, which risks split-brain (see docs/how-it-works.md). Default stopped.',
+      'Minimum proof that the original is not running. offline-accepted also accepts an unreachable node, which risks split-brain (see docs/reference/how-it-works.md). Default stopped.',
     ),
   returnRisk: z
     .enum(['refused', 'accepted'])

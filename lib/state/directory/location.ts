@@ -39,7 +39,7 @@ export function assertSupportedFileSystem(dir: string): void {
   if (found.kind === 'refused')
     throw new InputError(
       `the state directory ${dir} is on ${found.type ?? 'a file system'}, which is unsafe for state (${found.why}); use --state to specify a directory on a local disk`,
-      { hint: 'see docs/state.md for how several hosts can share a state directory' },
+      { hint: 'see docs/reference/state.md for how several hosts can share a state directory' },
     );
 }
 

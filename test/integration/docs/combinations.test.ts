@@ -4,20 +4,20 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { SUPPORTED, whyUnsupported, type Combination } from '../../../lib/model/inventory/combinations.ts';
 
-const FILE = 'docs/limits.md';
+const FILE = 'docs/reference/limits.md';
 const TABLE = /(?<=<!-- combinations -->\n\n)(?:\|.*\n)*/;
 
 const NAMES: Readonly<Record<Combination[keyof Combination], string>> = {
   cluster: 'a node of the same cluster',
-  separate: '[another cluster or stand-alone node](standalone.md)',
-  pair: 'the other node of an [automatic pair](standalone.md#automatic-pair)',
+  separate: '[another cluster or stand-alone node](../standalone.md)',
+  pair: 'the other node of an [automatic pair](../standalone.md#automatic-pair)',
   mutual: 'the other node of a [mutual pair](how-it-works.md#mutual-pair)',
   lxc: 'container',
   qemu: 'VM',
   'new-vmid': '`new-vmid`',
-  'same-vmid': '[`same-vmid`](failback-reference.md#keep-the-vmid)',
+  'same-vmid': '[`same-vmid`](failback.md#keep-the-vmid)',
   backup: 'backup',
-  standby: '[standby](backups.md#standbys)',
+  standby: '[standby](../backups.md#standbys)',
 };
 
 test('the manual lists exactly the supported combinations', () => {

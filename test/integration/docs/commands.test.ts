@@ -10,7 +10,7 @@ import { openStage } from './transcripts.ts';
 const PAGES = [
   'README.md',
   ...readdirSync('docs', { recursive: true, encoding: 'utf8' }).flatMap((file) =>
-    file.endsWith('.md') && file !== 'inventory-keys.md' ? `docs/${file}` : [],
+    file.endsWith('.md') && file !== 'reference/inventory-keys.md' ? `docs/${file}` : [],
   ),
 ];
 

@@ -14,7 +14,7 @@ import { commandLines } from './command-lines.ts';
 /** The pages that the packages contain. */
 const MANUAL = [
   'README.md',
-  ...['.github', 'docs', 'docs/dev'].flatMap((directory) =>
+  ...['.github', 'docs', 'docs/reference', 'docs/dev'].flatMap((directory) =>
     readdirSync(directory)
       .filter((file) => file.endsWith('.md'))
       .map((file) => `${directory}/${file}`),
@@ -70,7 +70,7 @@ test('the inventory of the setup page is valid, and has automatic failover off',
 });
 
 test('the command reference lists every exit code', () => {
-  const text = readFileSync('docs/commands.md', 'utf8');
+  const text = readFileSync('docs/reference/commands.md', 'utf8');
   for (const code of [0, 1, 2, 3, 4, 5, 75]) assert.match(text, new RegExp(`^\\| ${code} \\|`, 'm'));
 });
 
@@ -116,7 +116,7 @@ test('the README links to every page, and the command reference names every comm
     MANUAL.filter((page) => page.startsWith('docs/') && !readme.includes(`](${page}`)),
     [],
   );
-  const reference = readFileSync('docs/commands.md', 'utf8');
+  const reference = readFileSync('docs/reference/commands.md', 'utf8');
   assert.deepEqual(
     Object.keys(COMMANDS).filter((command) => !new RegExp(`\`${command}[ \`]`).test(reference)),
     [],

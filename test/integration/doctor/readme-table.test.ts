@@ -9,7 +9,7 @@ import { predictionRows } from '../../../lib/features/doctor/tell/consequences.t
 import { healthyInventory, healthyWorld, visit, type Patient } from './clinic.ts';
 import { tried, unplugged, yaml } from './plants.ts';
 
-const FILE = 'docs/requirements.md';
+const FILE = 'docs/reference/requirements.md';
 const BEGIN = '<!-- made by test/integration/doctor/readme-table.test.ts -->';
 const END = '<!-- end -->';
 
