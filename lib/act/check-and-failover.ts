@@ -195,7 +195,7 @@ async function pollAndAct(
   const poll = { now: runtime.clock.now(), everyMs: options.everyMs };
   const schedule =
     count && !options.dryRun ? openCheckSchedule(state.local, { inventory, state: before }, poll) : null;
-  const observation = await observe({
+  let observation = await observe({
     inventory,
     state: before,
     apis,
@@ -214,7 +214,7 @@ async function pollAndAct(
   if (!options.dryRun && options.only === undefined) {
     writeObservation(state.local, observation);
     if (count) await recordPeerPower(context, observation, before);
-    await regainQuorum(context, observation);
+    observation = await regainQuorum(context, observation);
   }
 
   const assess = sharedAssess();

@@ -57,8 +57,7 @@ export function assess(inventory: Inventory, observation: Observation, state: St
 
 /**
  * An `assess` for the stages of one run, which returns its last result while all three arguments are the same objects.
- * The store's states are frozen, so a changed state is another object. `observe` changes its observation in place, and
- * must not use this.
+ * Observations and the store's states are read-only, so a changed one is another object.
  */
 export function sharedAssess(): typeof assess {
   let last: { readonly inputs: Parameters<typeof assess>; readonly result: Assessment[] } | undefined;

@@ -7,19 +7,17 @@ import { isStoppedCacheValid, isRunningCacheValid } from '../decide/copies/read-
 import { withLastUpsState } from '../decide/health/battery.ts';
 import { withConfirmationsSince } from '../decide/nodes/silent-peer.ts';
 import { unreachableForMs } from '../decide/nodes/unreachable-since.ts';
-import { addOtherNode } from './nodes/booted-alone.ts';
+import { withOtherNode } from './nodes/booted-alone.ts';
 import { createTimeoutCache, oldestTimeoutIn, probeKey, type TimeoutCache } from './checks/timeout-cache.ts';
 import type { ViewDeps } from './cluster/view.ts';
-import { readDetails } from './cluster/detail-reads.ts';
+import { withDetails } from './cluster/detail-reads.ts';
 import type { ObserveInput } from './input.ts';
-import { confirmOutdated, suspectOutdated } from './cluster/outdated.ts';
-import { addOperatorChanges } from './cluster/operator-changes.ts';
-import { isFresh } from '../decide/proof/evidence.ts';
-import { addBackupFacts } from './backups/backup-facts.ts';
+import { withConfirmedOutdated, withSuspectedOutdated } from './cluster/outdated.ts';
+import { withOperatorChanges } from './cluster/operator-changes.ts';
+import { withBackupFacts } from './backups/backup-facts.ts';
 import { pollCluster, runChecks, type ResolvedInput } from './poll.ts';
-import { refreshStaleViews } from './refresh.ts';
-
-const EXTRA_REFRESHES = 3;
+import { withFreshEvidence } from './refresh.ts';
+import { withViews } from '../model/cluster/reading.ts';
 
 /**
  * Makes an observation: cluster views, checks and canaries concurrently, then the details of everything unhealthy. With
@@ -90,7 +88,7 @@ async function observeWith(input: ResolvedInput): Promise<Observation> {
     pendingViews,
     runChecks(input, guests, [...clusters], pendingViews),
   ]);
-  const observation: Observation = {
+  let observation: Observation = {
     version: 2,
     at: runtime.clock.now(),
     inventory: inventory.digest,
@@ -99,27 +97,22 @@ async function observeWith(input: ResolvedInput): Promise<Observation> {
     clusters: Object.fromEntries(views.map((view) => [view.cluster, view])),
     backups: [],
   };
-  suspectOutdated(input, observation);
-  await readDetails(input, observation, deps);
-  await refreshStaleViews(input, observation, deps, tookMs);
-  // One slow call spoils a proof, and its own reads are cheaper to repeat than the whole observation.
-  const isSpoiled = (view: ClusterView): boolean =>
-    view.via !== null && !isFresh(view.at, runtime.clock.now());
-  for (let left = input.focus === undefined ? 0 : EXTRA_REFRESHES; left > 0; left -= 1)
-    if (Object.values(observation.clusters).some(isSpoiled))
-      await refreshStaleViews(input, observation, deps, tookMs);
-  await confirmOutdated(input, observation, deps);
-  await addOperatorChanges(input, observation, deps);
-  await addOtherNode(input, observation, deps);
-  addBackupFacts(observation, state);
-  for (const view of Object.values(observation.clusters)) {
-    const standbys = view.details.flatMap(({ standby }) => standby ?? []);
-    if (standbys.length > 0) view.standbys = standbys;
-  }
+  observation = withSuspectedOutdated(input, observation);
+  observation = await withDetails(input, observation, deps);
+  observation = await withFreshEvidence(input, observation, deps, tookMs);
+  observation = await withConfirmedOutdated(input, observation, deps);
+  observation = await withOperatorChanges(input, observation, deps);
+  observation = await withOtherNode(input, observation, deps);
+  observation = withBackupFacts(observation, state);
+  observation = withViews(observation, ...Object.values(observation.clusters).map(withStandbys));
   // An aborted read resembles a timeout, and timeouts count as evidence, so an aborted poll must not be used.
   signal?.throwIfAborted();
-  if (input.focus !== undefined) backdate(observation, guests, timeouts);
-  return observation;
+  return input.focus === undefined ? observation : backdate(observation, guests, timeouts);
+}
+
+function withStandbys(view: ClusterView): ClusterView {
+  const standbys = view.details.flatMap(({ standby }) => standby ?? []);
+  return standbys.length === 0 ? view : { ...view, standbys };
 }
 
 /** The guests whose clusters are polled. For guests outside the focus, only the check results are needed. */
@@ -134,12 +127,19 @@ function focusedGuests(
  * Backdates the observation. If a target was unresponsive before the poll and still is, the observation is only as
  * recent as the last request that got its full timeout.
  */
-function backdate(observation: Observation, guests: readonly ProtectedGuest[], timeouts: TimeoutCache): void {
+function backdate(
+  observation: Observation,
+  guests: readonly ProtectedGuest[],
+  timeouts: TimeoutCache,
+): Observation {
   const probedAt = guests.flatMap(({ name, checks }) =>
     checks.map((spec) => timeouts.probes.askedAt(probeKey(name, spec)) ?? Infinity),
   );
-  for (const view of Object.values(observation.clusters))
-    view.at = Math.min(view.at, oldestTimeoutIn(view, timeouts), ...probedAt);
+  const views = Object.values(observation.clusters).map((view) => ({
+    ...view,
+    at: Math.min(view.at, oldestTimeoutIn(view, timeouts), ...probedAt),
+  }));
+  return withViews(observation, ...views);
 }
 
 /** Nodes that have been unresponsive in every run up to the last one, with their addresses. */

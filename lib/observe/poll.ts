@@ -5,15 +5,16 @@ import { withLastKnownMembers } from '../decide/nodes/unreachable-cluster.ts';
 import { pingNode } from './nodes/node-ping.ts';
 import { type KeyedProbe, probeAll } from './checks/probe-pool.ts';
 import { probeUnlessNodeFailed, failedNodeOf, probeWithTimeoutCache } from './checks/check-timeouts.ts';
-import { markHostOnClusterNode, viewOfSurvivor } from './nodes/two-node-survivor.ts';
+import { readHostOnClusterNode, viewOfSurvivor } from './nodes/two-node-survivor.ts';
 import type { TimeoutCache } from './checks/timeout-cache.ts';
-import { addOfflineLineages } from './cluster/offline-configs.ts';
+import { readOfflineLineages } from './cluster/offline-configs.ts';
 import { clusterView, type ViewDeps } from './cluster/view.ts';
 import type { ObserveInput } from './input.ts';
 import { withCopy } from './checks/guest-probes.ts';
 import { withPairView } from './nodes/pair.ts';
 import { completeResults } from './checks/schedule.ts';
 import { withoutDoubtfulResults } from '../decide/health/check-intervals.ts';
+import { withReadings } from '../model/cluster/reading.ts';
 
 export type ResolvedInput = ObserveInput & { readonly timeouts: TimeoutCache };
 
@@ -29,15 +30,13 @@ async function pollNodes(
   input: Pick<ResolvedInput, 'inventory' | 'state'>,
 ): Promise<ClusterView> {
   const view = await viewOfSurvivor(withLastKnownMembers(await clusterView(deps), input.state), deps, input);
-  await markHostOnClusterNode(view, deps);
-  await addOfflineLineages(view, input, deps);
-  if (view.remembered !== undefined)
-    await Promise.all(
-      view.nodes.map(async (node) => {
-        node.pingAnswers = await pingNode(deps.runtime, node.ip ?? null, deps.signal);
-      }),
-    );
-  return view;
+  const host = await readHostOnClusterNode(view, deps);
+  const lineages = await readOfflineLineages(view, input, deps);
+  const pings = (view.remembered === undefined ? [] : view.nodes).map(async ({ name, ip }) => ({
+    name,
+    pingAnswers: await pingNode(deps.runtime, ip ?? null, deps.signal),
+  }));
+  return withReadings(view, host, lineages, { nodes: await Promise.all(pings) });
 }
 
 export async function runChecks(

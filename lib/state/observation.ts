@@ -6,6 +6,7 @@ import { StateError, InconclusiveError } from '../util/errors.ts';
 import type { Inventory } from '../model/inventory/inventory.ts';
 import { DurableJson } from './durable.ts';
 import { formatDuration } from '../util/units.ts';
+import type { Immutable } from '../util/immutable.ts';
 
 /** The advice when there is no usable observation. */
 export const RUN_CHECK_HINT = 'run `proxwarden check` first';
@@ -88,7 +89,7 @@ function freshForMs(guests: Inventory['guests']): number {
 
 const PartialPolls = z.object({ version: z.literal(1), polls: z.array(Observation) });
 
-function partialPollsFile(dir: string): DurableJson<z.infer<typeof PartialPolls>> {
+function partialPollsFile(dir: string): DurableJson<Immutable<z.infer<typeof PartialPolls>>> {
   return new DurableJson(join(dir, 'partial-polls.json'), {
     schema: PartialPolls,
     version: 1,

@@ -221,3 +221,16 @@ export function trySyscall<T>(call: () => T): T | undefined {
     return undefined;
   }
 }
+
+/** The result of an API request; undefined: the request has failed. */
+export async function orUnknown<T>(
+  read: Promise<T>,
+  signal: AbortSignal | undefined,
+): Promise<T | undefined> {
+  try {
+    return await read;
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, signal);
+    return undefined;
+  }
+}

@@ -18,7 +18,7 @@ import { byPreference } from '../../decide/backups/choose.ts';
 import { nextToInspect, RECENT_BACKUPS } from '../../decide/backups/to-inspect.ts';
 import { backupStoragesIn, hasSeveralStorages } from '../../model/inventory/backup-storages.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
-import { addStorageHosts } from '../../observe/backups/storage-hosts.ts';
+import { withStorageHosts } from '../../observe/backups/storage-hosts.ts';
 
 export interface GuestBackups {
   readonly current: Copy;
@@ -69,7 +69,8 @@ export async function listGuestBackups(
       ? { current: known, problems: [] }
       : findCurrentCopy(context, guest, observation);
   const { cluster } = detour ?? current;
-  const view = detour ?? observation.clusters[cluster];
+  const { clusters } = await withStorageHosts({ ...context, state }, observation, [{ guest, current }]);
+  const view = detour !== null && clusters[cluster]?.via == null ? detour : clusters[cluster];
   const api = context.apis.get(cluster);
   if (view === undefined || api === undefined)
     throw new FailedError(`${name}: cluster ${cluster} is no longer in the inventory`);
@@ -91,7 +92,6 @@ export async function listGuestBackups(
   const isOfInterest = (backup: BackupView): boolean =>
     backup.protected || (own && parseBackupNotes(backup.notes)?.container === name);
   const hasAlternatives = hasSeveralStorages(guest);
-  await addStorageHosts({ ...context, state }, observation, [{ guest, current }]);
   const lists = await Promise.all(
     backupStoragesIn(guest, cluster).map(async (storage) => {
       const isLocal = view.storages.some(

@@ -4,7 +4,7 @@ import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
-import { addStorageHosts } from '../../observe/backups/storage-hosts.ts';
+import { withStorageHosts } from '../../observe/backups/storage-hosts.ts';
 import { messageOf, rethrowUnlessExpected } from '../../util/errors.ts';
 import type { ActContext } from '../operation/context.ts';
 import { findDestinations } from './destination.ts';
@@ -43,8 +43,10 @@ async function claim(
   if (!apiResponds(observation.clusters[current.cluster], current.node)) return false;
   const helps = ({ isLocal }: BackupDestination): boolean => !isLocal || owed.has === 'none';
   try {
-    await addStorageHosts({ ...context, state: state.read() }, observation, [{ guest, current }]);
-    if (!backupDestinations(guest, current, observation, []).some(helps)) return false;
+    const seen = await withStorageHosts({ ...context, state: state.read() }, observation, [
+      { guest, current },
+    ]);
+    if (!backupDestinations(guest, current, seen, []).some(helps)) return false;
     // A node runs one backup at a time.
     const running = await apis.get(current.cluster)?.runningTasks(current.node, 'vzdump', { signal });
     if (running?.length !== 0) return false;

@@ -12,7 +12,7 @@ import type { Observation } from '../../model/cluster/observation.ts';
 import type { GuestState, PreOutageBackup, State } from '../../model/state/state.ts';
 import { archiveOf, storageOf, vmidOfVolid } from '../../model/cluster/volid.ts';
 import { DeadlineError, withDeadline } from '../../util/clock.ts';
-import { readDueBackups } from '../../observe/backups/due-backups.ts';
+import { withDueBackups } from '../../observe/backups/due-backups.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import type { Copy, Verdict } from '../../model/decision.ts';
 import { requestProtection, SnapshotLockedError } from '../operation/snapshot-lock.ts';
@@ -91,17 +91,16 @@ async function listEarly(
   context: ActContext,
   observation: Observation,
   guests: readonly ProtectedGuest[],
-): Promise<BackupView[]> {
+): Promise<readonly BackupView[]> {
   if (guests.length === 0) return [];
   try {
-    return await withDeadline(context.runtime.clock, EARLY_LISTING_MS, context.signal, (signal) =>
-      // The listing records its problems in the observation, where they would affect this run's decisions.
-      readDueBackups(
-        { ...context, state: context.state.read(), signal },
-        structuredClone(observation),
-        guests,
-      ),
+    const { backups } = await withDeadline(
+      context.runtime.clock,
+      EARLY_LISTING_MS,
+      context.signal,
+      (signal) => withDueBackups({ ...context, state: context.state.read(), signal }, observation, guests),
     );
+    return backups;
   } catch (error) {
     if (!(error instanceof DeadlineError)) throw error;
     return [];

@@ -28,6 +28,7 @@ import type { ActContext } from '../operation/context.ts';
 import { runShellCommand, shellNodes, shellOf } from '../operation/shell.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
+import { withViews } from '../../model/cluster/reading.ts';
 
 type CopyLocation = Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>;
 type CallerContext = ActContext & { readonly op?: Operation };
@@ -127,12 +128,13 @@ async function isPoweredOff(context: OperationContext, original: Copy): Promise<
  * keeps them stopped. A value that cannot be read stays unknown. `from`: a copy that may be missing from the resource
  * lists.
  */
-export async function addOnbootOff(
+export async function withOnbootOff(
   context: CallerContext,
   guest: ProtectedGuest,
-  observation: Observation,
+  before: Observation,
   from: Copy | null,
-): Promise<void> {
+): Promise<Observation> {
+  let observation = before;
   const { apis, inventory, state, signal } = context;
   const known = state.read();
   const seen = allCopies(copiesOf(guest, observation, known.containers[guest.name]));
@@ -147,11 +149,13 @@ export async function addOnbootOff(
     try {
       const { onboot } = await retryDroppedConnections(context, () => readOnbootConfig(context, api, copy));
       if (onboot) continue;
-      view.onbootOff = [...(view.onbootOff ?? []), { node, vmid }];
+      const onbootOff = [...(view.onbootOff ?? []), { node, vmid }];
+      observation = withViews(observation, { ...view, onbootOff });
     } catch (error) {
       rethrowUnlessExpected(error, signal);
     }
   }
+  return observation;
 }
 
 /** Reads an original's config through a root shell. Throws PveError. */

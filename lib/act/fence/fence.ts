@@ -137,14 +137,13 @@ async function assertMayFence(
 ): Promise<string[]> {
   const { inventory, runtime, signal, timeouts, state } = context;
   const startedAt = runtime.clock.now();
-  const observation = await observeGuestFresh(context, guest, { neighbours: true, backups: false });
+  const seen = await observeGuestFresh(context, guest, { neighbours: true, backups: false });
   // A fence device that doesn't respond delays the observation by seconds, in which the node may have returned.
-  if (runtime.clock.now() - startedAt > SLOW_MS && timeouts !== undefined)
-    observation.probes = await repeatUnansweredChecks(observation.probes, inventory.guests, {
-      runtime,
-      signal,
-      timeouts,
-    });
+  const probes =
+    runtime.clock.now() - startedAt > SLOW_MS && timeouts !== undefined
+      ? await repeatUnansweredChecks(seen.probes, inventory.guests, { runtime, signal, timeouts })
+      : seen.probes;
+  const observation = { ...seen, probes };
   const view = observation.clusters[cluster];
   const now = runtime.clock.now();
   const forbidden =

@@ -9,12 +9,13 @@ import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
 import { findOffReading } from '../../model/inventory/fence.ts';
 import type { BootedAlone } from '../../model/cluster/two-node.ts';
 import { fencesOf } from '../../model/cluster/node-key.ts';
-import type { Observation } from '../../model/cluster/observation.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { State } from '../../model/state/state.ts';
 import type { ActContext } from '../operation/context.ts';
 import { shellOf } from '../operation/shell.ts';
 import { operationsRelyingOnFence } from './dependent-operations.ts';
 import { waitForQuorum } from './lower-votes.ts';
+import { withViews } from '../../model/cluster/reading.ts';
 
 /**
  * Records, after every counted poll, whether the other node has been off since the cluster last had quorum. `before`:
@@ -44,19 +45,21 @@ export async function recordPeerPower(
   }
 }
 
-/** Forces quorum wherever the poll found that it is allowed. Reports the action first. */
-export async function regainQuorum(context: ActContext, { clusters }: Observation): Promise<void> {
-  for (const view of Object.values(clusters)) {
+/** Forces quorum wherever the poll found that it is allowed. Returns the observation without the solved problems. */
+export async function regainQuorum(context: ActContext, observation: Observation): Promise<Observation> {
+  const solved: ClusterView[] = [];
+  for (const view of Object.values(observation.clusters)) {
     const { cluster, bootedAlone } = view;
     if (bootedAlone?.mayGoOn !== true) continue;
     try {
       await forceQuorum(context, cluster, bootedAlone);
-      view.problems = [];
+      solved.push({ ...view, problems: [] });
     } catch (error) {
       if (!(error instanceof FailedError)) throw error;
       report(context, 'warn', messageOf(error));
     }
   }
+  return withViews(observation, ...solved);
 }
 
 async function forceQuorum(

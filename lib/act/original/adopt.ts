@@ -17,7 +17,7 @@ import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { endOperation } from '../../model/phase.ts';
 import { emptyGuestState } from '../../model/state/empty-state.ts';
-import { addDetails } from '../../observe/cluster/view-details.ts';
+import { withGuestDetails } from '../../observe/cluster/view-details.ts';
 import {
   BlockedError,
   FailedError,
@@ -37,6 +37,7 @@ import { quorateApi, runStep, type OperationContext, type Step } from '../operat
 import { makeCurrent, withholdOnboot } from './identity-findings.ts';
 import { retireOnline } from './retire.ts';
 import { blockOlderCopies } from './unreachable-copies.ts';
+import { withViews } from '../../model/cluster/reading.ts';
 
 export interface Adoption {
   readonly container: string;
@@ -111,13 +112,14 @@ async function readAdoption(
     throw new InputError(`${guest.name} has no nodes in cluster ${cluster}`, {
       hint: `use one of ${clusters.join(', ')}`,
     });
-  const observation = await observeGuestFresh(context, guest, { backups: false });
-  const [view, api, entry] = [observation.clusters[cluster], apis.get(cluster), inventory.clusters[cluster]];
+  const seen = await observeGuestFresh(context, guest, { backups: false });
+  const [view, api, entry] = [seen.clusters[cluster], apis.get(cluster), inventory.clusters[cluster]];
   if (view?.quorate !== true || api === undefined || entry === undefined)
     throw new InconclusiveError(`${guest.name}: no node with quorum responds in cluster ${cluster}`);
   const [listed] = guestsAt(view, vmid);
   if (listed === undefined) throw new InputError(`cluster ${cluster} has no guest with the vmid ${vmid}`);
-  await addDetails(view, [listed], { api, cluster: entry, runtime, signal });
+  const deps = { api, cluster: entry, runtime, signal };
+  const observation = withViews(seen, await withGuestDetails(view, [listed], deps));
   const record = state.read().containers[guest.name];
   const place = { cluster, node: listed.node, vmid, ...storedKind(listed) };
   return { guest, inventory, observation, record, place, copies: copiesOf(guest, observation, record) };

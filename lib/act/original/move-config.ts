@@ -14,7 +14,7 @@ import { BlockedError, FailedError, messageOf, rethrowUnlessRequestFailed } from
 import type { PveApi } from '../../pve/api.ts';
 import { configFacts, configFromText, type ConfigFacts } from '../../pve/replies/parse.ts';
 import type { Operation } from '../../model/operation.ts';
-import { addDetails } from '../../observe/cluster/view-details.ts';
+import { withGuestDetails } from '../../observe/cluster/view-details.ts';
 import { clusterView } from '../../observe/cluster/view.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { pollForEffect } from '../operation/read-back.ts';
@@ -193,8 +193,8 @@ async function readConfigByShell(
   const api = await quorateApi(context, from.cluster);
   const cluster = inventory.clusters[from.cluster];
   if (cluster === undefined) throw new BlockedError(`cluster ${from.cluster} is no longer in the inventory`);
-  const view = await clusterView({ api, cluster, runtime, signal, timeouts });
-  await addDetails(view, [from], { api, cluster, runtime, signal });
+  const deps = { api, cluster, runtime, signal, timeouts };
+  const view = await withGuestDetails(await clusterView(deps), [from], deps);
   let text: string;
   try {
     text = await runShellCommand(context, api, {

@@ -147,7 +147,7 @@ export function knownMacs(
   const filed = observation.clusters[current.cluster]?.silentConfigs?.find(
     ({ node, vmid }) => node === current.node && vmid === current.vmid,
   );
-  return filed?.macs ?? [];
+  return [...(filed?.macs ?? [])];
 }
 
 export const NO_MACS =

@@ -1,5 +1,6 @@
 /** What a fence device has reported about a node. */
 import * as z from 'zod';
+import type { Immutable } from '../../util/immutable.ts';
 
 /** A fence driver's status reading, or an operator's confirmation. */
 export const FenceStatus = z.object({
@@ -12,4 +13,4 @@ export const FenceStatus = z.object({
   dueAt: z.number().optional(),
 });
 
-export type FenceStatus = z.infer<typeof FenceStatus>;
+export type FenceStatus = Immutable<z.infer<typeof FenceStatus>>;

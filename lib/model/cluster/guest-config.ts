@@ -3,6 +3,7 @@
  * or from the guest itself. Sizes are bytes.
  */
 import * as z from 'zod';
+import type { Immutable } from '../../util/immutable.ts';
 
 /** The root disk or a mount point, or a disk of a virtual machine. */
 export const Mount = z.object({
@@ -29,7 +30,7 @@ export const Mount = z.object({
   /** The other options as they are written: `acl`, `mountoptions`, `quota`, `replicate`, `ro`, `shared`, … */
   options: z.record(z.string(), z.string()),
 });
-export type Mount = z.infer<typeof Mount>;
+export type Mount = Immutable<z.infer<typeof Mount>>;
 
 export const Net = z.object({
   /** `net0`, … */
@@ -40,7 +41,7 @@ export const Net = z.object({
   /** Allowed VLANs, as written (`2;4;10`); null: none. */
   trunks: z.string().nullable(),
 });
-export type Net = z.infer<typeof Net>;
+export type Net = Immutable<z.infer<typeof Net>>;
 
 /** The part of a config that only virtual machines have. */
 const VmConfig = z.object({
@@ -74,7 +75,7 @@ export const Startup = z.object({
   up: z.number().optional(),
   down: z.number().optional(),
 });
-export type Startup = z.infer<typeof Startup>;
+export type Startup = Immutable<z.infer<typeof Startup>>;
 
 export const ArchivedConfig = z.object({
   /** `unprivileged: 1` is missing. */
@@ -104,7 +105,7 @@ export const ArchivedConfig = z.object({
   /** Absent: the guest is a container. */
   vm: VmConfig.optional(),
 });
-export type ArchivedConfig = z.infer<typeof ArchivedConfig>;
+export type ArchivedConfig = Immutable<z.infer<typeof ArchivedConfig>>;
 
 /** A bridge of a node, or a vnet of the cluster's SDN on that node. */
 export const Bridge = z.object({
@@ -116,7 +117,7 @@ export const Bridge = z.object({
   /** VLANs that a VLAN-aware bridge allows (`2-4094`, `2 4 100-200`); null: not reported. */
   vids: z.string().nullable(),
 });
-export type Bridge = z.infer<typeof Bridge>;
+export type Bridge = Immutable<z.infer<typeof Bridge>>;
 
 /** Bytes of all volumes together; null when none has a size. */
 export function volumeBytes(config: Pick<ArchivedConfig, 'mounts'>): number | null {

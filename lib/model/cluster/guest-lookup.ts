@@ -2,20 +2,15 @@
 import type { ClusterView, GuestDetail, GuestView, Observation } from './observation.ts';
 import { POOL_STEP } from '../inventory/vmid-pool.ts';
 import type { Lineage } from '../copies/lineage.ts';
+import { groupBy } from '../../util/lists.ts';
 
 /** Up to this length, a search through a list is faster than an index. */
 const LINEAR_SEARCH_MAX = 32;
 
-/**
- * Finds the elements of a list by vmid. The index is kept with the list and rebuilt when the list has grown; lists of
- * a view never lose or exchange elements.
- */
+/** Finds the elements of a list by vmid. The index is kept with the list, which never changes. */
 class VmidIndex<T extends { readonly vmid: number }> {
   readonly #keyOf: (vmid: number) => number;
-  readonly #indices = new WeakMap<
-    readonly T[],
-    { readonly length: number; readonly byVmid: ReadonlyMap<number, T[]> }
-  >();
+  readonly #indices = new WeakMap<readonly T[], ReadonlyMap<number, readonly T[]>>();
 
   constructor(keyOf: (vmid: number) => number = (vmid) => vmid) {
     this.#keyOf = keyOf;
@@ -25,18 +20,11 @@ class VmidIndex<T extends { readonly vmid: number }> {
     const key = this.#keyOf(vmid);
     if (list.length <= LINEAR_SEARCH_MAX) return list.filter((guest) => this.#keyOf(guest.vmid) === key);
     let index = this.#indices.get(list);
-    if (index?.length !== list.length) {
-      const byVmid = new Map<number, T[]>();
-      for (const guest of list) {
-        const own = this.#keyOf(guest.vmid);
-        const there = byVmid.get(own);
-        if (there === undefined) byVmid.set(own, [guest]);
-        else there.push(guest);
-      }
-      index = { length: list.length, byVmid };
+    if (index === undefined) {
+      index = groupBy(list, (guest) => this.#keyOf(guest.vmid));
       this.#indices.set(list, index);
     }
-    return index.byVmid.get(key) ?? [];
+    return index.get(key) ?? [];
   }
 }
 
@@ -88,7 +76,7 @@ export function detailOfCopy(
 
 /** The lineage lines in the notes of guests of this vmid. */
 export function lineagesAt(view: Pick<ClusterView, 'lineages'>, vmid: number): ClusterView['lineages'] {
-  return [...lineages.at(view.lineages, vmid)];
+  return lineages.at(view.lineages, vmid);
 }
 
 type GuestList = Pick<ClusterView, 'guests'> | undefined;

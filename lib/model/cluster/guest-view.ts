@@ -1,6 +1,7 @@
 /** A guest in an observation: from the cluster's resource list, and in detail from its own node. */
 import { GuestKind } from './guest-kind.ts';
 import * as z from 'zod';
+import type { Immutable } from '../../util/immutable.ts';
 import { ArchivedConfig } from './guest-config.ts';
 import { ObservedStandby } from '../copies/standby.ts';
 
@@ -24,7 +25,7 @@ export const GuestView = z.object({
   /** Bytes that the guest has transferred since its start, on its disks and its network. */
   ioBytes: z.number().optional(),
 });
-export type GuestView = z.infer<typeof GuestView>;
+export type GuestView = Immutable<z.infer<typeof GuestView>>;
 
 /** Read from the node itself (config and `status/current`), never from a cached list. */
 export const GuestDetail = z.object({
@@ -94,4 +95,4 @@ export const GuestDetail = z.object({
   /** Set if the guest is a standby. */
   standby: ObservedStandby.optional(),
 });
-export type GuestDetail = z.infer<typeof GuestDetail>;
+export type GuestDetail = Immutable<z.infer<typeof GuestDetail>>;

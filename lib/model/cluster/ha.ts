@@ -1,5 +1,6 @@
 /** The state of Proxmox VE's HA manager in an observation. */
 import * as z from 'zod';
+import type { Immutable } from '../../util/immutable.ts';
 
 export const HaEntry = z.object({
   sid: z.string(),
@@ -8,10 +9,10 @@ export const HaEntry = z.object({
   /** For an autostart block, names the operation that set it. */
   comment: z.string(),
 });
-export type HaEntry = z.infer<typeof HaEntry>;
+export type HaEntry = Immutable<z.infer<typeof HaEntry>>;
 
 export const HaGroup = z.object({ group: z.string(), nodes: z.array(z.string()), restricted: z.boolean() });
-export type HaGroup = z.infer<typeof HaGroup>;
+export type HaGroup = Immutable<z.infer<typeof HaGroup>>;
 
 /** A rule of Proxmox VE 9.x, where rules have replaced groups. */
 export const HaRule = z.object({
@@ -23,7 +24,7 @@ export const HaRule = z.object({
   strict: z.boolean(),
   disabled: z.boolean(),
 });
-export type HaRule = z.infer<typeof HaRule>;
+export type HaRule = Immutable<z.infer<typeof HaRule>>;
 
 /** The last status that the node's LRM wrote. It remains unchanged when the node stops responding. */
 export const LrmStatus = z.object({
@@ -35,4 +36,4 @@ export const LrmStatus = z.object({
   /** When the LRM wrote this, in seconds by the node's clock. */
   timestamp: z.number(),
 });
-export type LrmStatus = z.infer<typeof LrmStatus>;
+export type LrmStatus = Immutable<z.infer<typeof LrmStatus>>;

@@ -1,5 +1,6 @@
 /** What a node offers to VMs. Each field is read only if a VM needs it, and is undefined if it was not read. */
 import * as z from 'zod';
+import type { Immutable } from '../../util/immutable.ts';
 
 export const PciDevice = z.object({
   /** `0000:01:00.0` */
@@ -8,7 +9,7 @@ export const PciDevice = z.object({
   classCode: z.string(),
   name: z.string().nullable(),
 });
-export type PciDevice = z.infer<typeof PciDevice>;
+export type PciDevice = Immutable<z.infer<typeof PciDevice>>;
 
 export const NodeHardware = z.object({
   /** The number of logical processors. */
@@ -33,7 +34,7 @@ export const NodeHardware = z.object({
   /** Read on the node of a VM that names a PCI address. */
   pci: z.array(PciDevice).optional(),
 });
-export type NodeHardware = z.infer<typeof NodeHardware>;
+export type NodeHardware = Immutable<z.infer<typeof NodeHardware>>;
 
 /**
  * The addresses in a `hostpci` value or a mapping's entry, with their domain. One without a function means all

@@ -2,20 +2,23 @@
  * The facts about a node that rarely change. They are read hourly, and remembered for the time when the node is down.
  */
 import * as z from 'zod';
+import type { Immutable } from '../../util/immutable.ts';
 
 /** The `exclude-path` of a node's /etc/vzdump.conf, and of the cluster's backup jobs with the guests that they cover. */
 const Exclusions = z.object({
-  paths: z.array(z.string()),
-  jobs: z.array(
-    z.object({
-      id: z.string(),
-      storage: z.string().nullable(),
-      vmids: z.array(z.number().int()),
-      paths: z.array(z.string()),
-    }),
-  ),
+  paths: z.array(z.string()).readonly(),
+  jobs: z
+    .array(
+      z.object({
+        id: z.string(),
+        storage: z.string().nullable(),
+        vmids: z.array(z.number().int()).readonly(),
+        paths: z.array(z.string()).readonly(),
+      }),
+    )
+    .readonly(),
 });
-export type Exclusions = z.infer<typeof Exclusions>;
+export type Exclusions = Immutable<z.infer<typeof Exclusions>>;
 
 /** By vmid, the bytes of a container's last archive before and after compression. */
 const UnpackedSizes = z.object({
@@ -24,14 +27,14 @@ const UnpackedSizes = z.object({
   archiveBytes: z.number(),
   guests: z.record(z.string(), z.object({ bytes: z.number(), packed: z.number() })),
 });
-export type UnpackedSizes = z.infer<typeof UnpackedSizes>;
+export type UnpackedSizes = Immutable<z.infer<typeof UnpackedSizes>>;
 
 export const NodeVersion = z.object({
   text: z.string(),
   readAt: z.number(),
   zone: z.string().optional(),
   /** The bridges that have a port; undefined: not read. */
-  uplinks: z.array(z.string()).optional(),
+  uplinks: z.array(z.string()).readonly().optional(),
   /** Absent: there are none, or they were not read. */
   exclusions: Exclusions.optional(),
   unpacked: UnpackedSizes.optional(),

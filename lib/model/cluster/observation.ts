@@ -4,6 +4,7 @@
  */
 import { GuestKind } from './guest-kind.ts';
 import * as z from 'zod';
+import type { Immutable } from '../../util/immutable.ts';
 import { BootedAlone, SurvivingNode } from './two-node.ts';
 import { NodeVersion } from './node-version.ts';
 import { NodeHardware } from './node-hardware.ts';
@@ -56,7 +57,7 @@ export const ProbeResult = z.object({
   reason: z.string(),
   attempts: z.number().int(),
 });
-export type ProbeResult = z.infer<typeof ProbeResult>;
+export type ProbeResult = Immutable<z.infer<typeof ProbeResult>>;
 
 export const NodeView = z.object({
   name: z.string(),
@@ -99,7 +100,7 @@ export const NodeView = z.object({
   /** The node is in HA maintenance mode; undefined: it is not, or that is unknown (`haProblem`). */
   maintenance: z.boolean().optional(),
 });
-export type NodeView = z.infer<typeof NodeView>;
+export type NodeView = Immutable<z.infer<typeof NodeView>>;
 
 /** An endpoint's response to `/cluster/status`. */
 export const EndpointView = z.object({
@@ -116,7 +117,7 @@ export const EndpointView = z.object({
   quorate: z.boolean(),
   online: z.array(z.string()),
 });
-export type EndpointView = z.infer<typeof EndpointView>;
+export type EndpointView = Immutable<z.infer<typeof EndpointView>>;
 
 /** A task that starts or stops guests, from a task list. Times are by the node's clock. */
 export const PowerTask = z.object({
@@ -143,7 +144,7 @@ export const PowerTask = z.object({
   /** As `GuestDetail.lastTask`. */
   ours: z.boolean().optional(),
 });
-export type PowerTask = z.infer<typeof PowerTask>;
+export type PowerTask = Immutable<z.infer<typeof PowerTask>>;
 
 export const ClusterView = z.object({
   cluster: z.string(),
@@ -245,7 +246,7 @@ export const ClusterView = z.object({
   /** Why the view is incomplete, in sentences. */
   problems: z.array(z.string()),
 });
-export type ClusterView = z.infer<typeof ClusterView>;
+export type ClusterView = Immutable<z.infer<typeof ClusterView>>;
 
 export const Observation = z.object({
   /** Version 1 lacked much of what decisions need now. */
@@ -261,4 +262,4 @@ export const Observation = z.object({
   /** Backup storages that could not be listed, and why; `backups` has none of theirs. Absent: all were listed. */
   unlisted: z.array(z.object({ cluster: z.string(), storage: z.string(), why: z.string() })).optional(),
 });
-export type Observation = z.infer<typeof Observation>;
+export type Observation = Immutable<z.infer<typeof Observation>>;

@@ -1,5 +1,6 @@
 /** A view from a config database that has missed a failover (docs/dev/proxmox.md, “Outdated config database”). */
 import * as z from 'zod';
+import type { Immutable } from '../../util/immutable.ts';
 import { Copy } from '../decision.ts';
 
 /** The nodes that were offline when the copy of `epoch` took over, and have not received its config since. */
@@ -17,7 +18,7 @@ export const OutdatedEntry = z.object({
   /** For `lost`: the volumes with the copy's vmid on its node; absent: they could not be listed. */
   disks: z.array(z.string()).optional(),
 });
-export type OutdatedEntry = z.infer<typeof OutdatedEntry>;
+export type OutdatedEntry = Immutable<z.infer<typeof OutdatedEntry>>;
 
 interface View {
   readonly outdated?: readonly OutdatedEntry[] | undefined;

@@ -1,5 +1,6 @@
 /** Storages, and the backups on them. */
 import * as z from 'zod';
+import type { Immutable } from '../../util/immutable.ts';
 import { ArchivedConfig } from './guest-config.ts';
 import { GuestKind } from './guest-kind.ts';
 import { Lineage } from '../copies/lineage.ts';
@@ -20,8 +21,10 @@ export const StorageView = z.object({
   reservesVmDisks: z.literal(true).optional(),
   /** `cluster/node` that is, or runs, the storage's server. Read only for guests with several backup storages. */
   host: z.string().optional(),
+  /** The node timed out on activating the storage, which the cluster's list may still show as active. */
+  isHung: z.literal(true).optional(),
 });
-export type StorageView = z.infer<typeof StorageView>;
+export type StorageView = Immutable<z.infer<typeof StorageView>>;
 
 /** A storage's current size and use in bytes, as its node measures them. */
 export interface StorageStatus {
@@ -78,7 +81,7 @@ export const BackupView = z.object({
   /** Why `archived` is null although it was requested. */
   problem: z.string().nullable(),
 });
-export type BackupView = z.infer<typeof BackupView>;
+export type BackupView = Immutable<z.infer<typeof BackupView>>;
 
 /** A volume as a storage lists it. */
 export interface Volume {

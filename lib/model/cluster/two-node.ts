@@ -1,6 +1,7 @@
 /** A two-node cluster without a QDevice, in which one node has failed. */
 import * as z from 'zod';
 import { GuestKind } from './guest-kind.ts';
+import type { Immutable } from '../../util/immutable.ts';
 
 /** The surviving node has no quorum until its expected votes are lowered. */
 export const SurvivingNode = z.object({
@@ -36,7 +37,7 @@ export const BootedAlone = z.object({
   /** ProxWarden may restore the node's quorum (decide/regain-quorum.ts). */
   mayGoOn: z.boolean(),
 });
-export type BootedAlone = z.infer<typeof BootedAlone>;
+export type BootedAlone = Immutable<z.infer<typeof BootedAlone>>;
 
 /**
  * Since the cluster last had quorum on one of its two nodes, every run has read “off” from the other node's plugs.

@@ -10,7 +10,7 @@ const Place = z.object({ cluster: z.string(), vmid: z.number().int() });
 
 /** A guest on one of the protected guest's vmids that does not match it. */
 export const Mismatch = Place.extend({
-  macs: z.array(z.string()),
+  macs: z.array(z.string()).readonly(),
   readAt: z.number(),
   /** It is a recorded copy whose identifiers were changed; absent: it is another guest. */
   isAltered: z.literal(true).optional(),
@@ -21,7 +21,7 @@ export type Mismatch = z.infer<typeof Mismatch>;
 
 export const KnownGuest = z.object({
   /** The MAC addresses that the guest has or has had, newest first. Older copies and backups have the earlier ones. */
-  macs: z.array(z.string()),
+  macs: z.array(z.string()).readonly(),
   /** A VM's SMBIOS UUID. */
   uuid: z.string().optional(),
   /** The copies that have been current and still exist, except the one on the guest's own vmid. */

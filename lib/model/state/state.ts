@@ -27,7 +27,7 @@ import { PairCheck } from '../cluster/pair.ts';
 export const CachedCopy = z.object({
   readAt: z.number(),
   type: GuestKind.optional(),
-  tags: z.array(z.string()),
+  tags: z.array(z.string()).readonly(),
   line: Lineage.nullable(),
 });
 export type CachedCopy = z.infer<typeof CachedCopy>;
@@ -154,8 +154,8 @@ export const GuestState = z.object({
     .object({
       cluster: z.string(),
       vmid: z.number().int(),
-      macs: z.array(z.string()),
-      ips: z.array(z.string()),
+      macs: z.array(z.string()).readonly(),
+      ips: z.array(z.string()).readonly(),
       /** The addresses that its checks contact, for a VM whose config names none. */
       asked: z.array(z.string()).optional(),
       onboot: z.boolean(),

@@ -6,10 +6,11 @@ import { guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { Exclusions } from '../../model/cluster/node-version.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { State } from '../../model/state/state.ts';
-import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { orUnknown } from '../../util/errors.ts';
 import { once } from '../../util/once.ts';
 import { NODE_DEADLINE_MS, type ViewDeps } from '../cluster/view.ts';
 import { withUnpackedSize } from '../../decide/target/unpacked-size.ts';
+import { withViews } from '../../model/cluster/reading.ts';
 
 /** Returns a reader for the nodes of a view. What can't be read keeps its `known` value. */
 export function exclusionReader(
@@ -17,18 +18,13 @@ export function exclusionReader(
   { api, signal }: Pick<ViewDeps, 'api' | 'signal'>,
 ): (node: string, known: Exclusions | undefined) => Promise<Exclusions | undefined> {
   const options = { signal, timeoutMs: NODE_DEADLINE_MS };
-  const orUnknown = <T>(read: Promise<T>): Promise<T | undefined> =>
-    read.catch((error: unknown) => {
-      rethrowUnlessRequestFailed(error, signal);
-      return undefined;
-    });
-  const readJobs = once(() => orUnknown(api.inspect.excludingJobs(options)));
+  const readJobs = once(() => orUnknown(api.inspect.excludingJobs(options), signal));
   return async (node, known) => {
     if (!view.guests.some((guest) => guest.node === node && guest.type !== 'qemu')) return known;
     // The call needs Datastore.Audit on the storage that it names.
     const storage = view.storages.find((each) => each.node === node && each.content.includes('backup'));
     const [paths = known?.paths ?? [], jobs = known?.jobs ?? []] = await Promise.all([
-      storage && orUnknown(api.inspect.excludedPaths(node, storage.storage, options)),
+      storage && orUnknown(api.inspect.excludedPaths(node, storage.storage, options), signal),
       readJobs(),
     ]);
     return paths.length + jobs.length === 0 ? undefined : { paths, jobs };
@@ -39,23 +35,23 @@ export function exclusionReader(
  * Completes each backup, and each guest's own config for a backup that ProxWarden would create now. A node that is down
  * has the facts that it had last.
  */
-export function addBackupFacts(
+export function withBackupFacts(
   observation: Observation,
   { nodeVersions }: Pick<State, 'nodeVersions'>,
-): void {
+): Observation {
   const factsOf = (cluster: string, node: string): State['nodeVersions'][string] | undefined =>
     observation.clusters[cluster]?.nodes.find(({ name }) => name === node)?.version ??
     nodeVersions[`${cluster}/${node}`];
   const add = (config: ArchivedConfig, excluded: NonNullable<ArchivedConfig['excluded']>): ArchivedConfig =>
     excluded.length === 0 || config.vm !== undefined ? config : { ...config, excluded };
-  const views = Object.values(observation.clusters);
-  for (const view of views)
-    for (const detail of view.details)
-      detail.config = add(
-        detail.config,
-        excludedFromBackup(factsOf(view.cluster, detail.node)?.exclusions, detail, null),
-      );
-  observation.backups = observation.backups.map((backup) => {
+  const views = Object.values(observation.clusters).map((view) => ({
+    ...view,
+    details: view.details.map((detail) => {
+      const excluded = excludedFromBackup(factsOf(view.cluster, detail.node)?.exclusions, detail, null);
+      return { ...detail, config: add(detail.config, excluded) };
+    }),
+  }));
+  const backups = observation.backups.map((backup) => {
     const { archived, vmid, cluster, storage, notes } = backup;
     // The backup may come from a guest of another cluster that shares the storage.
     const [source] = views
@@ -70,4 +66,5 @@ export function addBackupFacts(
       archived: { ...archived, config: add(archived.config, excluded) },
     };
   });
+  return withViews({ ...observation, backups }, ...views);
 }

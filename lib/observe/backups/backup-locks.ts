@@ -6,16 +6,17 @@ import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { isLockedForBackup, mayBeBackupLock } from '../../model/cluster/backup-lock.ts';
 import type { ClusterView, GuestDetail } from '../../model/cluster/observation.ts';
 import type { ViewDeps } from '../cluster/view.ts';
+import type { Reading } from '../../model/cluster/reading.ts';
 
 /** An open console is a task of the guest, but holds no lock. */
 const CONSOLE_TASK = /proxy$/;
 
-/** Adds the backup locks of the guests in `details`. If they can't be read, they stay unknown. */
-export async function addBackupLocks(view: ClusterView, deps: ViewDeps): Promise<void> {
+/** Reads the backup locks of the guests in `details`. If they can't be read, they stay unknown. */
+export async function readBackupLocks(view: ClusterView, deps: ViewDeps): Promise<Reading> {
   const locked = view.details.filter(({ lock }) => mayBeBackupLock(lock));
-  if (locked.length === 0) return;
+  if (locked.length === 0) return {};
   const found = await Promise.all(locked.map((detail) => readBackupLock(detail, deps)));
-  view.backupLocks = found.filter((lock) => lock !== null);
+  return { backupLocks: found.filter((lock) => lock !== null) };
 }
 
 /** Reads the lock twice. If the guest is locked both before and after a moment without any task, the lock is stale. */

@@ -61,6 +61,8 @@ export interface BackupStorageResult {
   readonly node: string | null;
   /** Why there is no list, in one sentence that names the nodes that were tried. */
   readonly problem: string | null;
+  /** The nodes on which the storage hangs. Tested only with `hasAlternatives`. */
+  readonly hungOn: readonly string[];
 }
 
 /** The backups of the wanted vmids, in one listing. */
@@ -71,11 +73,15 @@ export async function readBackupStorage(input: BackupStorageInput): Promise<Back
   if (nodes.length === 0) {
     const why = others.length === 0 ? '' : ` (${others.join('; ')})`;
     const problem = `no responding node${clusterSuffix(view.cluster)} can access the backup storage ${storage}${why}`;
-    return { backups: [], node: null, problem };
+    return { backups: [], node: null, problem, hungOn: [] };
   }
   const clockOffsets = await readClockOffsets(input);
+  const tried = nodes.slice(0, MAX_NODES_TRIED);
+  const hung = input.hasAlternatives === true ? await findHungNodes(input, tried) : [];
+  const hungOn = hung.map(({ node }) => node);
+  const asked = tried.filter((node) => !hungOn.includes(node));
   try {
-    const asked = input.hasAlternatives === true ? await withoutHungNodes(input, nodes) : nodes;
+    if (asked.length === 0 && hung[0] !== undefined) throw hung[0].error;
     const { node, listed } = await listBackupsViaNodes(api, asked, storage, signal, { patient: true });
     const dated = listed.map((b) => ({ ...b, at: backupCreatedAt(b, view, node) }));
     const clock = clusterClock(
@@ -100,38 +106,32 @@ export async function readBackupStorage(input: BackupStorageInput): Promise<Back
       backups: await readArchivedConfigs(input, node, await markRunning(input, relevant)),
       node,
       problem: null,
+      hungOn,
     };
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     const problem = [messageOf(error), ...others].join('; ');
-    return { backups: [], node: null, problem };
+    return { backups: [], node: null, problem, hungOn };
   }
 }
 
-/**
- * The nodes on which the storage does not hang; on the others it becomes inactive. A listing may take a minute on a
- * storage that works, but it is activated at once. Throws PveError if it hangs on all.
- */
-async function withoutHungNodes(
-  { api, view, storage, signal }: BackupStorageInput,
+/** The nodes on which the storage hangs. A listing may take a minute on a storage that works, but it is activated at once. */
+async function findHungNodes(
+  { api, storage, signal }: BackupStorageInput,
   nodes: readonly string[],
-): Promise<string[]> {
+): Promise<{ node: string; error: PveError }[]> {
   const results = await Promise.all(
-    nodes.slice(0, MAX_NODES_TRIED).map(async (node) => {
+    nodes.map(async (node) => {
       try {
         await api.activateStorage(node, storage, { signal, timeoutMs: ACTIVATION_TIMEOUT_MS });
+        return [];
       } catch (error) {
         rethrowUnlessRequestFailed(error, signal);
-        if (isNoResponse(error)) return { node, error };
+        return isNoResponse(error) ? [{ node, error }] : [];
       }
-      return { node, error: null };
     }),
   );
-  const hung = results.flatMap(({ node, error }) => (error === null ? [] : [{ node, error }]));
-  for (const here of view.storages)
-    if (here.storage === storage && hung.some(({ node }) => node === here.node)) here.active = false;
-  if (hung[0] !== undefined && hung.length === results.length) throw hung[0].error;
-  return results.flatMap(({ node, error }) => (error === null ? [node] : []));
+  return results.flat();
 }
 
 /** How far (ms) the clocks of some responding nodes are ahead of this host's. */

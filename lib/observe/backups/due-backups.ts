@@ -12,50 +12,61 @@ import type { BackupView } from '../../model/cluster/storage.ts';
 import { archiveOf, vmidOfVolid } from '../../model/cluster/volid.ts';
 import { readBackupStorage } from './backups.ts';
 import type { ObserveInput } from '../input.ts';
-import { addStorageHosts } from './storage-hosts.ts';
+import { withFailedStorages, withStorageHosts } from './storage-hosts.ts';
 import { nextToInspect } from '../../decide/backups/to-inspect.ts';
 import { backupStoragesIn, hasSeveralStorages } from '../../model/inventory/backup-storages.ts';
 import { isFrequentStorage } from '../../model/cluster/frequent-storage.ts';
 import { groupBy } from '../../util/lists.ts';
 import { isUnlisted } from '../../decide/backups/storages.ts';
+import { withReadings, withViews, type Reading } from '../../model/cluster/reading.ts';
 
 /**
  * Reads the backups of the `due` guests with one listing per storage, regardless of the number of guests. If a copy has
  * no usable backup, a second listing finds those of the copy that it was restored from.
  */
-export async function readDueBackups(
+export async function withDueBackups(
   input: ObserveInput,
   observation: Observation,
   due: readonly ProtectedGuest[],
-): Promise<BackupView[]> {
-  if (due.length === 0) return [];
+): Promise<Observation> {
+  if (due.length === 0) return observation;
   const { state, runtime } = input;
   const subjects = due.map((guest) => {
     const { current } = copiesOf(guest, observation, state.containers[guest.name]);
     const macs = current === null ? [] : knownMacs(guest, current, observation, state.containers[guest.name]);
     return { guest, current, macs };
   });
-  await addStorageHosts(input, observation, subjects);
+  const hosted = await withStorageHosts(input, { ...observation, backups: [] }, subjects);
   const named = input.requestedBackup === undefined ? null : vmidOfVolid(input.requestedBackup);
-  const own = await listBackups(input, observation, subjects, ({ vmid }) => [
+  const own = await withListings(input, hosted, subjects, ({ vmid }) => [
     vmid,
     ...(named === null ? [] : [named]),
   ]);
   const now = runtime.clock.now();
-  const readable = own.filter(({ volid }) => state.unreadableBackups?.[archiveOf(volid)] === undefined);
+  const readable = own.backups.filter(
+    ({ volid }) => state.unreadableBackups?.[archiveOf(volid)] === undefined,
+  );
   const lackingBackup = subjects.filter(({ guest, current, macs }) => {
     const source = current?.source === undefined ? null : vmidOfVolid(current.source);
     if (current === null || source === null || source === current.vmid || source === named) return false;
-    if (backupListProblem(observation, guest, current) !== null) return false;
+    if (backupListProblem(own, guest, current) !== null) return false;
     // After a failback, the backups of an earlier copy have the same vmid.
     const { chosen, tooOld } = chooseBackup(readable, { guest, current, macs, now, ownOnly: true });
     return input.restoreFailed === true || (chosen === null && tooOld === null);
   });
-  const earlier = await listBackups(input, observation, lackingBackup, ({ source }) => {
+  return withListings(input, own, lackingBackup, ({ source }) => {
     const vmid = source === undefined ? null : vmidOfVolid(source);
     return vmid === null ? [] : [vmid];
   });
-  return [...own, ...earlier];
+}
+
+interface Listing {
+  readonly cluster: string;
+  readonly storage: string;
+  readonly backups: readonly BackupView[];
+  /** Why the storage was not listed; null: it was. */
+  readonly why: string | null;
+  readonly reading: Reading;
 }
 
 interface BackupSubject {
@@ -68,12 +79,12 @@ interface BackupSubject {
  * Lists backups on the guests' backup storages. `vmidsOf` returns the vmids to search for, given a guest's current
  * copy.
  */
-async function listBackups(
+async function withListings(
   input: ObserveInput,
   observation: Observation,
   subjects: readonly BackupSubject[],
   vmidsOf: (current: Copy) => readonly number[],
-): Promise<BackupView[]> {
+): Promise<Observation> {
   const { state, apis, signal } = input;
   // The target's cluster must have access to the same backup, and is the only one to query when the source's cluster
   // does not respond. The home node is a target even if `nodes` does not list it.
@@ -86,46 +97,58 @@ async function listBackups(
     );
   });
   const lists = await Promise.all(
-    [...groupBy(uses, ({ cluster, storage }) => `${cluster}/${storage}`).values()].map(async (users) => {
-      const { cluster = '', storage = '' } = users[0] ?? {};
-      const view = observation.clusters[cluster];
-      const api = apis.get(cluster);
-      if (view === undefined || api === undefined || view.via === null) return [];
-      if (isUnlisted(observation, cluster, storage)) return [];
-      const hasAlternatives = users.every(({ guest }) => hasSeveralStorages(guest));
-      // Each node has its own content there, which no other node could restore.
-      if (hasAlternatives && view.storages.filter((s) => s.storage === storage && !s.shared).length > 1) {
-        (observation.unlisted ??= []).push({ cluster, storage, why: `${storage} is local to each node` });
-        return [];
-      }
-      const { backups, problem } = await readBackupStorage({
-        api,
-        view,
-        storage,
-        wanted: new Set(users.flatMap(({ vmids }) => vmids)),
-        toInspect: (listed) => {
-          const byVmid = groupBy(listed, ({ vmid }) => vmid);
-          return users.flatMap((user) =>
-            toInspectFor(
-              input,
-              user,
-              [...new Set(user.vmids)].flatMap((vmid) => byVmid.get(vmid) ?? []),
-            ),
-          );
-        },
-        damaged: state.damagedBackups,
-        // The other storages are likely to have much older backups, so this one gets its full time.
-        hasAlternatives: hasAlternatives && !isFrequentStorage(storage),
-        signal,
-      });
-      if (problem !== null) {
-        view.problems.push(problem);
-        (observation.unlisted ??= []).push({ cluster, storage, why: problem });
-      }
-      return backups;
-    }),
+    [...groupBy(uses, ({ cluster, storage }) => `${cluster}/${storage}`).values()].map(
+      async (users): Promise<Listing[]> => {
+        const { cluster = '', storage = '' } = users[0] ?? {};
+        const view = observation.clusters[cluster];
+        const api = apis.get(cluster);
+        if (view === undefined || api === undefined || view.via === null) return [];
+        if (isUnlisted(observation, cluster, storage)) return [];
+        const hasAlternatives = users.every(({ guest }) => hasSeveralStorages(guest));
+        // Each node has its own content there, which no other node could restore.
+        if (hasAlternatives && view.storages.filter((s) => s.storage === storage && !s.shared).length > 1)
+          return [{ cluster, storage, backups: [], why: `${storage} is local to each node`, reading: {} }];
+        const { backups, problem, hungOn } = await readBackupStorage({
+          api,
+          view,
+          storage,
+          wanted: new Set(users.flatMap(({ vmids }) => vmids)),
+          toInspect: (listed) => {
+            const byVmid = groupBy(listed, ({ vmid }) => vmid);
+            return users.flatMap((user) =>
+              toInspectFor(
+                input,
+                user,
+                [...new Set(user.vmids)].flatMap((vmid) => byVmid.get(vmid) ?? []),
+              ),
+            );
+          },
+          damaged: state.damagedBackups,
+          // The other storages are likely to have much older backups, so this one gets its full time.
+          hasAlternatives: hasAlternatives && !isFrequentStorage(storage),
+          signal,
+        });
+        const reading: Reading = {
+          storages: hungOn.map((node) => ({ node, storage, isHung: true })),
+          problems: problem === null ? [] : [problem],
+        };
+        return [{ cluster, storage, backups, why: problem, reading }];
+      },
+    ),
   );
-  return lists.flat();
+  return withFailedStorages(lists.flat().reduce(withListing, observation));
+}
+
+function withListing(
+  observation: Observation,
+  { cluster, storage, backups, why, reading }: Listing,
+): Observation {
+  const view = observation.clusters[cluster];
+  return {
+    ...(view === undefined ? observation : withViews(observation, withReadings(view, reading))),
+    backups: [...observation.backups, ...backups],
+    ...(why === null ? {} : { unlisted: [...(observation.unlisted ?? []), { cluster, storage, why }] }),
+  };
 }
 
 function toInspectFor(

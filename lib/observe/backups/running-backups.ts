@@ -5,13 +5,14 @@ import { apiResponds } from '../../model/cluster/node-online.ts';
 import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { ViewDeps } from '../cluster/view.ts';
+import type { Reading } from '../../model/cluster/reading.ts';
 
-/** Adds the running backups. If they can't be read, they stay unknown; a backup that must not wait is then refused. */
-export async function addRunningBackups(
+/** If the running backups can't be read, they stay unknown; a backup that must not wait is then refused. */
+export async function readRunningBackups(
   view: ClusterView,
   nodes: ReadonlySet<string>,
   { api, signal }: ViewDeps,
-): Promise<void> {
+): Promise<Reading> {
   const lists = await Promise.all(
     [...nodes]
       .filter((node) => apiResponds(view, node))
@@ -25,5 +26,5 @@ export async function addRunningBackups(
         }
       }),
   );
-  view.dumps = lists.flat();
+  return { dumps: lists.flat() };
 }

@@ -15,6 +15,7 @@ import { once } from '../../util/once.ts';
 import { hostIn } from '../../util/url.ts';
 import type { ObserveInput } from '../input.ts';
 import { isHostDown } from '../../decide/backups/storages.ts';
+import { withReadings, withViews, type StorageReading } from '../../model/cluster/reading.ts';
 
 type Input = Pick<ObserveInput, 'inventory' | 'state' | 'apis' | 'runtime' | 'signal'>;
 
@@ -27,15 +28,13 @@ interface Machine {
   readonly macs: readonly string[];
 }
 
-/**
- * Sets `host` for the storages of guests that have several. A storage whose host does not respond becomes inactive, so
- * that nothing queries it: such a call would hang, and occupy one of the few API workers of the remaining node.
- */
-export async function addStorageHosts(
+/** The observation with `host` for the storages of guests that have several. */
+export async function withStorageHosts(
   input: Input,
-  { clusters }: Pick<Observation, 'clusters'>,
+  observation: Observation,
   subjects: readonly { readonly guest: ProtectedGuest; readonly current: Copy | null }[],
-): Promise<void> {
+): Promise<Observation> {
+  const { clusters } = observation;
   const several = subjects.filter(({ guest }) => hasSeveralStorages(guest));
   const uses = several.flatMap(({ guest }) =>
     clustersOf(guest, undefined).flatMap((cluster) =>
@@ -48,26 +47,45 @@ export async function addStorageHosts(
   const neighbours = once(async () =>
     (await Promise.all([...homes].map((home) => readGuestsOn(input, clusters, home)))).flat(),
   );
-  await Promise.all(
+  const views = await Promise.all(
     [...groupBy(uses, ({ cluster }) => cluster)].map(async ([cluster, used]) => {
       const view = clusters[cluster];
-      if (view?.via == null) return;
+      if (view?.via == null) return [];
+      const storages: StorageReading[] = [];
       for (const [id, server] of await readServers(input, cluster)) {
         if (!used.some(({ storage }) => storage === id)) continue;
         const route = await input.runtime.route?.(server);
         const host =
           nodeAt(knownNodes(input, clusters), server, route) ?? nodeAt(await neighbours(), server, route);
-        for (const storage of view.storages.filter((s) => s.storage === id)) {
-          if (isLocalhost(server)) storage.host = `${cluster}/${storage.node}`;
-          else if (host !== null) storage.host = host;
-          if (isHostDown(storage, clusters)) storage.active = false;
+        for (const { node, storage } of view.storages.filter((s) => s.storage === id)) {
+          if (isLocalhost(server)) storages.push({ node, storage, host: `${cluster}/${node}` });
+          else if (host !== null) storages.push({ node, storage, host });
         }
       }
+      return [withReadings(view, { storages })];
     }),
   );
+  return withFailedStorages(withViews(observation, ...views.flat()));
 }
 
-/** Whether the node itself is the server of a storage. Unlike `addStorageHosts`, this needs only one read. */
+/**
+ * Marks a storage as inactive if it hangs or its host does not respond, so that nothing queries it: such a call would
+ * occupy one of the few API workers of the remaining node.
+ */
+export function withFailedStorages(observation: Observation): Observation {
+  const { clusters } = observation;
+  const views = Object.values(clusters).map((view) => {
+    const failed = view.storages.filter(
+      (storage) => storage.isHung === true || isHostDown(storage, clusters),
+    );
+    return withReadings(view, {
+      storages: failed.map(({ node, storage }) => ({ node, storage, active: false })),
+    });
+  });
+  return withViews(observation, ...views);
+}
+
+/** Whether the node itself is the server of a storage. Unlike `withStorageHosts`, this needs only one read. */
 export async function isServedByNode(
   input: Input,
   { cluster, node }: Pick<Copy, 'cluster' | 'node'>,

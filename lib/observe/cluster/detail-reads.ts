@@ -1,5 +1,5 @@
 /** Reads details beyond the cluster's lists: individual copies, and the backups of unhealthy guests. */
-import { addHardware } from './hardware.ts';
+import { readHardware } from './hardware.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import { guestsAt, guestsInVmidFamily, listedAt } from '../../model/cluster/guest-lookup.ts';
 import { assess } from '../../decide/decide.ts';
@@ -16,27 +16,28 @@ import {
   viewsOf,
 } from '../../decide/copies/clusters-and-vmids.ts';
 import { homeOf } from '../../decide/copies/home.ts';
-import { readDueBackups } from '../backups/due-backups.ts';
+import { withDueBackups } from '../backups/due-backups.ts';
 import { mayBeBackupLock } from '../../model/cluster/backup-lock.ts';
-import { addBackupLocks } from '../backups/backup-locks.ts';
-import { addZfsReservations } from './zfs-reservations.ts';
-import { addRunningBackups } from '../backups/running-backups.ts';
-import { addReportedAddresses } from './reported-addresses.ts';
-import { addFences } from '../nodes/fences.ts';
+import { readBackupLocks } from '../backups/backup-locks.ts';
+import { readZfsReservations } from './zfs-reservations.ts';
+import { readRunningBackups } from '../backups/running-backups.ts';
+import { readReportedAddresses } from './reported-addresses.ts';
+import { readFences } from '../nodes/fences.ts';
 import {
-  addBootTimes,
-  addDetails,
-  addNodeFacts,
-  addPowerTasks,
-  addPrivileges,
-  addVersions,
+  readBootTimes,
+  withGuestDetails,
+  readNodeFacts,
+  readPowerTasks,
+  readPrivileges,
+  readVersions,
 } from './view-details.ts';
-import { addOfflineConfigs } from './offline-configs.ts';
-import type { ViewDeps } from './view.ts';
+import { readOfflineMacs } from './offline-configs.ts';
+import { mapViews, type ViewDeps } from './view.ts';
 import type { ObserveInput } from '../input.ts';
 import { addTo } from '../../util/lists.ts';
 import { allCopies } from '../../decide/copies/find-copies.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
+import { withReadings } from '../../model/cluster/reading.ts';
 
 /** A guest's MACs, addresses and onboot, and the nodes' versions, are read again after this time. */
 const IDENTITY_STALE_MS = 3_600_000;
@@ -50,7 +51,7 @@ interface KnownCopy {
 }
 
 interface DetailPlan {
-  /** The assessments that this plan is based on. The next read changes the observation, which makes them stale. */
+  /** The assessments that this plan is based on. They do not include the planned reads. */
   readonly assessments: readonly Assessment[];
   /** Guests whose backups are needed, because they have been unhealthy long enough or are in `focus`. */
   readonly due: readonly ProtectedGuest[];
@@ -189,65 +190,76 @@ function nextInTurn(copies: readonly KnownCopy[], atLeast: number): KnownCopy[] 
 }
 
 /** The second round of reads. */
-export async function readDetails(
+export async function withDetails(
   input: ObserveInput,
-  observation: Observation,
+  polled: Observation,
   deps: ReadonlyMap<string, ViewDeps>,
-): Promise<void> {
-  const { assessments, due, targets, details, troubled, failing, moving } = planDetailReads(
-    input,
-    observation,
-  );
-  await Promise.all(
-    [...deps].map(async ([name, d]) => {
-      const view = observation.clusters[name];
-      if (view === undefined) return;
-      if (view.via === null) {
-        await addFences(view, unresponsiveNodesOf(view, troubled), input.state, d);
-        return;
-      }
-      const isDue = due.some((c) => clustersOf(c, input.state.containers[c.name]).includes(name));
-      await Promise.all([
-        addDetails(view, details.get(name) ?? [], d).then(() => addBackupLocks(view, d)),
-        addFences(view, unresponsiveNodesOf(view, troubled), input.state, d),
-        // Once a node of a pair is down, there is no way to find out that it was shut down deliberately.
-        addPowerTasks(
-          view,
-          d.cluster.pair === undefined ? (failing.get(name) ?? new Set()) : new Set([d.cluster.pair.node]),
-          d,
-        ),
-        ...(input.backups === false ? [] : [addRunningBackups(view, moving.get(name) ?? new Set(), d)]),
-        // The version determines how an autostart block is set. If one may be needed now, read the version now.
-        addVersions(view, input.state.nodeVersions, d, { staleMs: isDue ? 0 : IDENTITY_STALE_MS }),
-        ...(d.cluster.lowerVotes === undefined || !view.quorate ? [] : [addBootTimes(view, d)]),
-        ...(isDue ? [addPrivileges(view, d), addNodeFacts(view, nodesOf(targets, name), d)] : []),
-      ]);
-    }),
-  );
+): Promise<Observation> {
+  const { state } = input;
+  const plan = planDetailReads(input, polled);
+  const { due, targets } = plan;
+  const observation = await mapViews(polled, deps, (view, d) => withPlannedReads(view, plan, input, d));
   // Guests that turn out to be stopped manually, or inconclusive, need no backups, but reading them does no harm.
-  if (input.backups === false) return;
-  await addReportedAddresses(
-    observation,
-    assessments.filter(({ guest }) => due.includes(guest)),
-    deps,
+  if (input.backups === false || due.length === 0) return observation;
+  const assessments = plan.assessments.filter(({ guest }) => due.includes(guest));
+  const addressed = await mapViews(observation, deps, async (view, d) =>
+    withReadings(
+      view,
+      await readReportedAddresses(observation, assessments, d),
+      await readOfflineMacs(view, due, { observation, state }, d),
+    ),
   );
-  await addOfflineConfigs(input, observation, due, deps);
-  observation.backups = await readDueBackups(input, observation, due);
-  await Promise.all(
-    [...deps].map(async ([name, d]) => {
-      const view = observation.clusters[name];
-      if (view === undefined || view.via === null || due.length === 0) return;
-      // The config of a virtual machine on an unresponsive node is known only from its backup.
-      const archived = observation.backups.flatMap((backup) =>
-        backup.cluster === name ? (backup.archived ?? []) : [],
-      );
-      const configs = [...view.details, ...archived].map(({ config }) => config);
-      await Promise.all([
-        addHardware(view, nodesOf(targets, name), configs, d),
-        addZfsReservations(view, configs, d),
-      ]);
-    }),
-  );
+  const listed = await withDueBackups(input, addressed, due);
+  return mapViews(listed, deps, async (view, d) => {
+    if (view.via === null) return view;
+    // The config of a virtual machine on an unresponsive node is known only from its backup.
+    const archived = listed.backups.flatMap((backup) =>
+      backup.cluster === view.cluster ? (backup.archived ?? []) : [],
+    );
+    const configs = [...view.details, ...archived].map(({ config }) => config);
+    const readings = await Promise.all([
+      readHardware(view, nodesOf(targets, view.cluster), configs, d),
+      readZfsReservations(view, configs, d),
+    ]);
+    return withReadings(view, ...readings);
+  });
+}
+
+async function withPlannedReads(
+  view: ClusterView,
+  plan: DetailPlan,
+  { state, backups }: ObserveInput,
+  deps: ViewDeps,
+): Promise<ClusterView> {
+  const { name, pair } = deps.cluster;
+  const unresponsive = unresponsiveNodesOf(view, plan.troubled);
+  if (view.via === null) return { ...view, fences: await readFences(view, unresponsive, state, deps) };
+  const isDue = plan.due.some((guest) => clustersOf(guest, state.containers[guest.name]).includes(name));
+  // The version determines how an autostart block is set. If one may be needed now, read the version now.
+  const versions = readVersions(view, state.nodeVersions, deps, { staleMs: isDue ? 0 : IDENTITY_STALE_MS });
+  const [detailed, fences, ...readings] = await Promise.all([
+    withPlannedGuests(view, plan, deps),
+    readFences(view, unresponsive, state, deps),
+    // Once a node of a pair is down, there is no way to find out that it was shut down deliberately.
+    readPowerTasks(view, new Set(pair === undefined ? plan.failing.get(name) : [pair.node]), deps),
+    versions,
+    readBootTimes(view, deps),
+    ...(backups === false ? [] : [readRunningBackups(view, new Set(plan.moving.get(name)), deps)]),
+    ...(isDue
+      ? [readPrivileges(view, versions, deps), readNodeFacts(view, nodesOf(plan.targets, name), deps)]
+      : []),
+  ]);
+  return withReadings(detailed, { fences }, ...readings);
+}
+
+/** The view with the details and the backup locks of the guests that the plan names. */
+export async function withPlannedGuests(
+  view: ClusterView,
+  { details }: DetailPlan,
+  deps: ViewDeps,
+): Promise<ClusterView> {
+  const detailed = await withGuestDetails(view, details.get(view.cluster) ?? [], deps);
+  return withReadings(detailed, await readBackupLocks(detailed, deps));
 }
 
 export function unresponsiveNodesOf(view: ClusterView, troubled: DetailPlan['troubled']): string[] {

@@ -1,7 +1,4 @@
-/**
- * Adds to a cluster's view only the hardware that VMs need on their targets. What cannot be read stays unknown.
- * Read-only.
- */
+/** Reads only the hardware that VMs need on their targets. What cannot be read stays unknown. */
 import pLimit from 'p-limit';
 import { requiredCpuFlags, versionedMachineType } from '../../decide/target/hardware.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
@@ -12,28 +9,22 @@ import { storageOf } from '../../model/cluster/volid.ts';
 import type { CallOptions } from '../../pve/http/transport.ts';
 import { vmFacts } from '../../pve/replies/parse-vm.ts';
 import type { MappingEntry } from '../../pve/resources/hardware.ts';
-import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { orUnknown } from '../../util/errors.ts';
 import { CONCURRENCY, NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
+import type { Reading } from '../../model/cluster/reading.ts';
 
 type Entry = MappingEntry & { readonly path: string };
 type DeviceInUse = Device & { readonly vmid: number };
 
 /** `targets`: the nodes that may take a copy with one of these configs. */
-export async function addHardware(
+export async function readHardware(
   view: ClusterView,
   targets: ReadonlySet<string>,
   configs: readonly ArchivedConfig[],
   { api, signal }: ViewDeps,
-): Promise<void> {
+): Promise<Reading> {
   const options = { signal, timeoutMs: NODE_DEADLINE_MS };
-  const known = async <T>(read: Promise<T>): Promise<T | undefined> => {
-    try {
-      return await read;
-    } catch (error) {
-      rethrowUnlessRequestFailed(error, signal);
-      return undefined;
-    }
-  };
+  const known = <T>(read: Promise<T>): Promise<T | undefined> => orUnknown(read, signal);
   const namesMachine = configs.some(({ vm }) => versionedMachineType(vm) !== null);
   const needsFlags = configs.some(({ vm }) => requiredCpuFlags(vm).length > 0);
   const snippetStorages = new Set(
@@ -44,14 +35,11 @@ export async function addHardware(
   const sources = responding.filter(({ name }) =>
     view.details.some(({ node, config }) => node === name && config.devices.some(isPciDevice)),
   );
-  await Promise.all([
-    ...sources.map(async (node) => {
-      node.pci = await known(api.inspect.pciDevices(node.name, options));
-    }),
+  const nodes = await Promise.all([
+    ...sources.map(async ({ name }) => ({ name, pci: await known(api.inspect.pciDevices(name, options)) })),
     ...responding
       .filter((node) => targets.has(node.name))
-      .map(async (node) => {
-        const { name } = node;
+      .map(async ({ name }) => {
         const own = entries?.filter((entry) => entry.node === name) ?? [];
         const local = view.storages.filter(
           (storage) => storage.node === name && !storage.shared && snippetStorages.has(storage.storage),
@@ -64,12 +52,12 @@ export async function addHardware(
             : undefined,
           own.some(isPciEntry) ? known(readPciInUse(api, view, name, options)) : [],
         ]);
-        if (machines !== undefined) node.machines = machines;
-        if (flags !== undefined) node.flags = flags;
-        if (snippets !== undefined) node.snippets = snippets.flat();
-        if (entries !== undefined && inUse !== undefined) node.mappings = mappingsOfNode(own, inUse);
+        const mappings =
+          entries === undefined || inUse === undefined ? undefined : mappingsOfNode(own, inUse);
+        return { name, machines, flags, snippets: snippets?.flat(), mappings };
       }),
   ]);
+  return { nodes };
 }
 
 function isPciDevice({ key }: Device): boolean {

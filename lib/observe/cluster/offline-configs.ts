@@ -10,24 +10,24 @@ import { clustersOf, entriesOnCopyVmids } from '../../decide/copies/clusters-and
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { guestsAt, guestsInVmidFamily } from '../../model/cluster/guest-lookup.ts';
-import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
 import { parseArchivedConfig } from '../../pve/replies/guest.ts';
-import type { ObserveInput } from '../input.ts';
 import type { ViewDeps } from './view.ts';
-
-type OfflineConfigContext = Pick<ObserveInput, 'inventory' | 'state'>;
+import type { Reading } from '../../model/cluster/reading.ts';
+import type { Situation } from '../../model/situation.ts';
 
 /**
- * Adds the lineage lines of possible later copies, for guests without a copy in the state. Such a guest must not be
+ * Reads the lineage lines of possible later copies, for guests without a copy in the state. Such a guest must not be
  * restored without these lines.
  */
-export async function addOfflineLineages(
+export async function readOfflineLineages(
   view: ClusterView,
-  { inventory, state }: OfflineConfigContext,
+  { inventory, state }: Pick<Situation, 'inventory' | 'state'>,
   deps: ViewDeps,
-): Promise<void> {
+): Promise<Reading> {
   // Return early unless a copy could be on an unresponsive node, since the loop searches for the copies of every guest.
-  if (deps.cluster.shell === null || view.nodes.every(({ name }) => apiResponds(view, name))) return;
+  if (deps.cluster.shell === null || view.nodes.every(({ name }) => apiResponds(view, name))) return {};
+  const lineages = [...view.lineages];
   for (const guest of Object.values(inventory.guests)) {
     const known = state.containers[guest.name]?.current?.epoch ?? 0;
     if (known > 0 || !clustersOf(guest, undefined).includes(view.cluster)) continue;
@@ -35,33 +35,32 @@ export async function addOfflineLineages(
       at: guestsAt,
       like: guestsInVmidFamily,
     })) {
-      const read = view.lineages.some((lineage) => lineage.node === node && lineage.vmid === vmid);
+      const read = lineages.some((lineage) => lineage.node === node && lineage.vmid === vmid);
       if (read || apiResponds(view, node)) continue;
       const line = (await readOfflineConfig(view, { node, vmid, type }, deps))?.lineage ?? null;
-      if (line !== null) view.lineages.push({ node, vmid, ...storedKind({ type }), line });
+      if (line !== null) lineages.push({ node, vmid, ...storedKind({ type }), line });
     }
   }
+  return { lineages };
 }
 
-/** Adds the MAC addresses of these guests, which identify their backups, unless they are already known. */
-export async function addOfflineConfigs(
-  { state }: OfflineConfigContext,
-  observation: Observation,
+/** Reads the MAC addresses of these guests, which identify their backups, unless they are already known. */
+export async function readOfflineMacs(
+  view: ClusterView,
   due: readonly ProtectedGuest[],
-  deps: ReadonlyMap<string, ViewDeps>,
-): Promise<void> {
+  { observation, state }: Pick<Situation, 'observation' | 'state'>,
+  deps: ViewDeps,
+): Promise<Reading> {
+  if (deps.cluster.shell === null) return {};
+  const silentConfigs: NonNullable<ClusterView['silentConfigs']>[number][] = [];
   for (const guest of due) {
     const { current } = copiesOf(guest, observation, state.containers[guest.name]);
-    const view = current === null ? undefined : observation.clusters[current.cluster];
-    const d = current === null ? undefined : deps.get(current.cluster);
-    if (current === null || view === undefined || d === undefined) continue;
-    if (apiResponds(view, current.node)) continue;
+    if (current?.cluster !== view.cluster || apiResponds(view, current.node)) continue;
     if (knownMacs(guest, current, observation, state.containers[guest.name]).length > 0) continue;
-    const config = await readOfflineConfig(view, current, d);
-    if (config === null) continue;
-    const { node, vmid } = current;
-    view.silentConfigs = [...(view.silentConfigs ?? []), { node, vmid, macs: config.macs }];
+    const config = await readOfflineConfig(view, current, deps);
+    if (config !== null) silentConfigs.push({ node: current.node, vmid: current.vmid, macs: config.macs });
   }
+  return silentConfigs.length === 0 ? {} : { silentConfigs };
 }
 
 /** Reads through the first online node that provides a shell; null: the config can't be read. */

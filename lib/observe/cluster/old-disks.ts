@@ -14,7 +14,7 @@ import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
 import type { PveReads } from '../../pve/api.ts';
 import type { State } from '../../model/state/state.ts';
-import { addDetails } from './view-details.ts';
+import { withGuestDetails } from './view-details.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import { allCopies } from '../../decide/copies/find-copies.ts';
 import { nextEpoch } from '../../decide/copies/next-copy.ts';
@@ -69,11 +69,12 @@ export async function readOldDisks(
       if (view.cluster === guest.cluster && guest.failover.identity !== 'same-vmid')
         for (let epoch = 1; epoch <= next; epoch += 1)
           if (!vmids.includes(vmidOfEpoch(guest, epoch))) vmids.push(vmidOfEpoch(guest, epoch));
-      await addDetails(
+      const detailed = await withGuestDetails(
         view,
         view.guests.filter((g) => vmids.includes(g.vmid)),
         { api, cluster, runtime, signal },
       );
+      problems.push(...detailed.problems.filter((problem) => !view.problems.includes(problem)));
       const unresponsive = view.nodes.filter((n) => n.apiAnswers !== true).map((n) => n.name);
       if (unresponsive.length > 0)
         problems.push(`cannot list the disks on ${unresponsive.join(', ')} (not responding)`);
@@ -106,7 +107,7 @@ export async function readOldDisks(
           ),
         ),
       );
-      disks.push(...oldDisks(guest, view, copies, lists.flat(), jobs.get(view.cluster) ?? []));
+      disks.push(...oldDisks(guest, detailed, copies, lists.flat(), jobs.get(view.cluster) ?? []));
     }
   }
   const unseen = [...hidden].toSorted(([a], [b]) => a - b);

@@ -5,15 +5,16 @@ import { listedPlace } from '../../decide/copies/recorded-copies.ts';
 import { isInService, successorsToSeek } from '../../decide/copies/unsettled.ts';
 import { isHaStartRequested } from '../../decide/copies/ha-guard.ts';
 import { isHaSidOf, isSameKind, isTask } from '../../model/cluster/guest-kind.ts';
-import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { detailOf, detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView, GuestDetail, Observation, PowerTask } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { TaskListEntry } from '../../pve/replies/guest.ts';
 import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { ObserveInput } from '../input.ts';
-import { addDetails } from './view-details.ts';
+import { withGuestDetails } from './view-details.ts';
 import { NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
+import { withReadings, withViews } from '../../model/cluster/reading.ts';
 
 /** How many guests of a cluster are read in search of a guest's MAC addresses. Those with its name come first. */
 const SEARCH_MAX = 20;
@@ -21,42 +22,45 @@ const SEARCH_MAX = 20;
 type Start = NonNullable<GuestDetail['start']>;
 
 /** A guest whose current copy runs alone needs no read. */
-export async function addOperatorChanges(
+export async function withOperatorChanges(
   input: Pick<ObserveInput, 'inventory' | 'state' | 'focus'>,
-  observation: Observation,
+  before: Observation,
   deps: ReadonlyMap<string, ViewDeps>,
-): Promise<void> {
+): Promise<Observation> {
+  let observation = before;
   for (const guest of Object.values(input.inventory.guests)) {
     if (observation.probes[guest.name] === undefined || input.focus?.has(guest.name) === false) continue;
     const record = input.state.containers[guest.name];
-    const subject = { guest, observation, record };
+    const subject = () => ({ guest, observation, record });
     // An original is read as soon as it is stopped, fails its checks, or has a later copy.
-    const original = record?.current?.epoch === 0 ? listedPlace(subject, record.current) : null;
+    const original = record?.current?.epoch === 0 ? listedPlace(subject(), record.current) : null;
     if (original !== null && detailOfCopy(observation, original) === undefined) continue;
     const { current, superseded } = copiesOf(guest, observation, record);
     const running = superseded.filter((old) => detailOfCopy(observation, old)?.status === 'running');
     if (current !== null && running.length > 0) {
-      await inCluster(current.cluster, (view, d) => addDetails(view, [current], d));
-      for (const old of isInService(subject, current) ? [] : running)
-        await inCluster(old.cluster, (view, d) => addStart(view, old, d));
+      await inCluster(current.cluster, (view, d) => withGuestDetails(view, [current], d));
+      for (const old of isInService(subject(), current) ? [] : running)
+        await inCluster(old.cluster, (view, d) => withStart(view, old, d));
     }
-    const wanted = successorsToSeek(subject, current);
+    const wanted = successorsToSeek(subject(), current);
     const kind = current ?? record?.current ?? {};
     for (const cluster of wanted === null ? [] : clustersOf(guest, record))
       await inCluster(cluster, (view, d) => {
         const others = unprotectedGuests(view, input.inventory.guests, guest).filter(
           (other) => isSameKind(other, kind) && (wanted === 'any' || other.status === 'running'),
         );
-        return addDetails(view, others.slice(0, SEARCH_MAX), d);
+        return withGuestDetails(view, others.slice(0, SEARCH_MAX), d);
       });
   }
+  return observation;
 
   async function inCluster(
     name: string,
-    read: (view: ClusterView, d: ViewDeps) => Promise<void>,
+    read: (view: ClusterView, d: ViewDeps) => Promise<ClusterView>,
   ): Promise<void> {
     const [view, d] = [observation.clusters[name], deps.get(name)];
-    if (view !== undefined && view.via !== null && d !== undefined) await read(view, d);
+    if (view !== undefined && view.via !== null && d !== undefined)
+      observation = withViews(observation, await read(view, d));
   }
 }
 
@@ -73,7 +77,11 @@ function unprotectedGuests(
     .toSorted((a, b) => Number(b.name === name) - Number(a.name === name) || b.vmid - a.vmid);
 }
 
-async function addStart(view: ClusterView, { node, vmid }: Copy, { api, signal }: ViewDeps): Promise<void> {
+async function withStart(
+  view: ClusterView,
+  { node, vmid }: Copy,
+  { api, signal }: ViewDeps,
+): Promise<ClusterView> {
   const options = { signal, timeoutMs: NODE_DEADLINE_MS };
   let start: Start = { by: 'system' };
   try {
@@ -88,9 +96,8 @@ async function addStart(view: ClusterView, { node, vmid }: Copy, { api, signal }
     rethrowUnlessRequestFailed(error, signal);
     start = { by: 'unknown' };
   }
-  view.details = view.details.map((detail) =>
-    detail.node === node && detail.vmid === vmid ? { ...detail, start } : detail,
-  );
+  const detail = detailOf(view, { node, vmid });
+  return detail === undefined ? view : withReadings(view, { details: [{ ...detail, start }] });
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Marks the views that lack a current copy that the state has recorded. Read-only. */
 import { findOutdatedEntries } from '../../decide/copies/outdated-view.ts';
-import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { rethrowUnlessRequestFailed, orUnknown } from '../../util/errors.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Copy } from '../../model/decision.ts';
 import { diskContent, isTask } from '../../model/cluster/guest-kind.ts';
@@ -10,37 +10,37 @@ import type { OutdatedEntry } from '../../model/cluster/outdated-view.ts';
 import { type TaskListEntry, isSuccessStatus } from '../../pve/replies/guest.ts';
 import type { ObserveInput } from '../input.ts';
 import { areDisksHidden, listsDisksWithoutConfig } from './old-disks.ts';
-import { NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
+import { mapViews, NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
+import { withReadings, withViews, type Reading } from '../../model/cluster/reading.ts';
 
 type OutdatedContext = Pick<ObserveInput, 'inventory' | 'state'>;
 
 /** Marks the views based on their guest lists, so that the next reads cover the recorded copies. */
-export function suspectOutdated(context: OutdatedContext, observation: Observation): void {
-  for (const view of Object.values(observation.clusters))
-    setOutdated(view, findOutdatedEntries(view, { ...context, observation }));
+export function withSuspectedOutdated(context: OutdatedContext, observation: Observation): Observation {
+  const views = Object.values(observation.clusters).map((view) =>
+    withOutdated(view, findOutdatedEntries(view, { ...context, observation })),
+  );
+  return withViews(observation, ...views);
 }
 
 /** Marks the views again when all configs have been read, and leaves out the copies that an operator has removed. */
-export async function confirmOutdated(
+export function withConfirmedOutdated(
   context: OutdatedContext,
   observation: Observation,
   deps: ReadonlyMap<string, ViewDeps>,
-): Promise<void> {
-  for (const [name, d] of deps) {
-    const view = observation.clusters[name];
-    if (view === undefined) continue;
+): Promise<Observation> {
+  return mapViews(observation, deps, async (view, d) => {
     const suspects = findOutdatedEntries(view, { ...context, observation });
-    const [entries] = await Promise.all([
+    const [entries, qdevice] = await Promise.all([
       Promise.all(suspects.map((entry) => confirmEntry(view, entry, d))),
-      addQdevice(view, context, d),
+      readQdevice(view, context, d),
     ]);
-    setOutdated(view, entries.flat());
-  }
+    return withOutdated(withReadings(view, qdevice), entries.flat());
+  });
 }
 
-function setOutdated(view: ClusterView, entries: OutdatedEntry[]): void {
-  if (entries.length > 0) view.outdated = entries;
-  else delete view.outdated;
+function withOutdated(view: ClusterView, entries: readonly OutdatedEntry[]): ClusterView {
+  return { ...view, outdated: entries.length === 0 ? undefined : entries };
 }
 
 /** The entry with its disks; none if the copy was removed. If that can't be read, the entry stays. */
@@ -96,19 +96,16 @@ async function wasDestroyed({ node, vmid, since }: Copy, { api, signal }: ViewDe
 }
 
 /** Reads once per outage whether a QDevice votes. `fence on` needs that later, when no node can be queried. */
-async function addQdevice(
+async function readQdevice(
   view: ClusterView,
   { state }: OutdatedContext,
   { api, signal }: ViewDeps,
-): Promise<void> {
+): Promise<Reading> {
   const { cluster, nodes, quorate } = view;
   // Proxmox VE supports a QDevice only with an even number of nodes.
-  if (!quorate || nodes.length % 2 === 1 || nodes.every(({ online }) => online)) return;
-  try {
-    view.hasQdevice =
-      state.clusters[cluster]?.hasQdevice ??
-      (await api.inspect.qdevice({ signal, timeoutMs: NODE_DEADLINE_MS })) !== null;
-  } catch (error) {
-    rethrowUnlessRequestFailed(error, signal);
-  }
+  if (!quorate || nodes.length % 2 === 1 || nodes.every(({ online }) => online)) return {};
+  const known = state.clusters[cluster]?.hasQdevice;
+  if (known !== undefined) return { hasQdevice: known };
+  const device = await orUnknown(api.inspect.qdevice({ signal, timeoutMs: NODE_DEADLINE_MS }), signal);
+  return device === undefined ? {} : { hasQdevice: device !== null };
 }

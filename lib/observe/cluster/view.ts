@@ -2,7 +2,13 @@
 import { guestLabel, storedKind } from '../../model/cluster/guest-kind.ts';
 import pLimit from 'p-limit';
 import { parseLineage, PROXWARDEN_TAG, type Lineage } from '../../model/copies/lineage.ts';
-import type { ClusterView, EndpointView, GuestView, NodeView } from '../../model/cluster/observation.ts';
+import type {
+  ClusterView,
+  EndpointView,
+  GuestView,
+  NodeView,
+  Observation,
+} from '../../model/cluster/observation.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { Cluster } from '../../model/inventory/inventory.ts';
 import type { PveReads } from '../../pve/api.ts';
@@ -16,6 +22,7 @@ import { isEndpointOfNode } from '../../model/cluster/node-key.ts';
 import { EMPTY_VIEW } from '../../model/cluster/empty-view.ts';
 import { groupBy } from '../../util/lists.ts';
 import { clusterSuffix } from '../../model/fragments.ts';
+import { withViews } from '../../model/cluster/reading.ts';
 
 /** The limit of parallel requests to one cluster, in addition to the fixed set. */
 export const CONCURRENCY = 8;
@@ -40,6 +47,19 @@ export interface ViewDeps {
    * they still are, unless they respond immediately.
    */
   readonly quiet?: ReadonlyMap<string, string | null> | undefined;
+}
+
+/** Runs `step` on the views of all clusters concurrently, and returns the observation with the results. */
+export async function mapViews(
+  observation: Observation,
+  deps: ReadonlyMap<string, ViewDeps>,
+  step: (view: ClusterView, deps: ViewDeps) => Promise<ClusterView>,
+): Promise<Observation> {
+  const steps = [...deps].flatMap(([name, d]) => {
+    const view = observation.clusters[name];
+    return view === undefined ? [] : [step(view, d)];
+  });
+  return withViews(observation, ...(await Promise.all(steps)));
 }
 
 type Endpoint = Awaited<ReturnType<PveReads['endpointView']>>;
@@ -79,9 +99,9 @@ async function readClusterView(deps: PollDeps): Promise<Omit<ClusterView, 'at'>>
     if ((deps.quiet?.size ?? 0) > 0 && !endpointViews.some((e) => e.ok))
       return readClusterView({ ...deps, quiet: undefined });
     const empty = emptyView(cluster.name, endpointViews);
-    if (endpointViews.some((e) => e.ok))
-      empty.problems.push(`no endpoint${clusterSuffix(cluster.name)} has quorum`);
-    return empty;
+    return endpointViews.some((e) => e.ok)
+      ? { ...empty, problems: [...empty.problems, `no endpoint${clusterSuffix(cluster.name)} has quorum`] }
+      : empty;
   }
   api.useEndpoint(chosen.endpoint);
   const [full, endpointViews] = await Promise.all([
@@ -173,20 +193,23 @@ async function fullView(deps: PollDeps, chosen: Endpoint) {
   const { api, cluster, signal } = deps;
   const problems: string[] = [];
   const pending = api.version({ signal });
-  const [version, resources, ha, lrms, nodes] = await Promise.all([
+  const [version, resources, ha, lrms, members] = await Promise.all([
     pending,
     api.resources({ signal }),
     readHaState(api, pending, problems, signal),
     readLrms(api, cluster, problems, signal),
     Promise.all(chosen.nodes.map((node) => nodeView(deps, node))),
   ]);
-  for (const node of nodes) {
+  const nodes = members.map((node): NodeView => {
     const resource = resources.nodes.find((r) => r.name === node.name);
-    node.memTotal = resource?.memTotal ?? null;
-    node.memUsed = resource?.memUsed ?? null;
-    node.uptimeSeconds = resource?.uptimeSeconds ?? null;
-    if (ha.maintenance.includes(node.name)) node.maintenance = true;
-  }
+    return {
+      ...node,
+      memTotal: resource?.memTotal ?? null,
+      memUsed: resource?.memUsed ?? null,
+      uptimeSeconds: resource?.uptimeSeconds ?? null,
+      ...(ha.maintenance.includes(node.name) ? { maintenance: true } : {}),
+    };
+  });
   const lists = { nodes, ha: ha.entries };
   const tagged = await readTagged(api, resources.guests, nodes, signal, (guest) =>
     deps.cachedLineage?.(guest, lists),
@@ -264,8 +287,8 @@ async function readTagged(
   signal: AbortSignal | undefined,
   cachedLineage: (guest: GuestView) => Lineage | null | undefined,
 ) {
-  const lineages: ClusterView['lineages'] = [];
-  const unread: ClusterView['unread'] = [];
+  const lineages: ClusterView['lineages'][number][] = [];
+  const unread: ClusterView['unread'][number][] = [];
   const problems: string[] = [];
   const limit = pLimit(CONCURRENCY);
   const tagged = guests.filter((g) => g.tags.includes(PROXWARDEN_TAG));

@@ -13,10 +13,11 @@ import type { State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';
 import { hostIn } from '../../util/url.ts';
 import { shellOutput, readAutostartGuests, type ShellReadDeps, type NodeAddress } from './shell-reads.ts';
-import { addFences } from './fences.ts';
+import { readFences } from './fences.ts';
 import type { ObserveInput } from '../input.ts';
 import { pingNode } from './node-ping.ts';
-import type { ViewDeps } from '../cluster/view.ts';
+import { mapViews, type ViewDeps } from '../cluster/view.ts';
+import { withViews } from '../../model/cluster/reading.ts';
 
 /** The shell's output: `booted 1766000000`, `up 61`, `votes nodes`, one per line. */
 const BootReply = z.object({
@@ -103,54 +104,50 @@ async function readBoot(
  * knows whether the other node has been off the whole time. After such a reboot, also decides whether to restore quorum
  * on the booted node, and records the reason if not.
  */
-export async function addOtherNode(
+export async function withOtherNode(
   { inventory, state, runtime, focus }: ObserveInput,
   observation: Observation,
   deps: ReadonlyMap<string, ViewDeps>,
-): Promise<void> {
+): Promise<Observation> {
   // Skip during an operation, which needs fresh reads. The next run polls the plugs again.
-  if (focus !== undefined) return;
-  await Promise.all(
-    [...deps].map(async ([name, d]) => {
-      const view = observation.clusters[name];
-      if (view === undefined || d.cluster.lowerVotes === undefined) return;
-      const { bootedAlone: alone, nodes, quorate } = view;
-      const [off] = nodes.length === 2 && quorate ? nodes.filter(({ online }) => !online) : [];
-      const other = off?.name ?? (view.via === null ? missingPeerOf(state.clusters[name]) : null);
-      if (other === null) return;
-      await addPower(view, alone === undefined ? [other] : [other, alone.node], state, d);
-      if (alone === undefined) return;
-      const why = whyNotRegainQuorum({
-        inventory,
-        observation,
-        state,
-        cluster: name,
-        alone,
-        machine: (await runtime.machine?.()) ?? { addresses: [], upMs: 0 },
-        now: runtime.clock.now(),
-      });
-      view.bootedAlone = { ...alone, mayGoOn: why === null };
-      view.problems =
-        why === null
-          ? [lowerVotesNotice(alone)]
-          : view.problems.map((text) => `${text}. ProxWarden does not run this command: ${why}`);
-    }),
-  );
+  if (focus !== undefined) return observation;
+  return mapViews(observation, deps, async (before, d) => {
+    if (d.cluster.lowerVotes === undefined) return before;
+    const { cluster, via, bootedAlone: alone, nodes, quorate } = before;
+    const [off] = nodes.length === 2 && quorate ? nodes.filter(({ online }) => !online) : [];
+    const other = off?.name ?? (via === null ? missingPeerOf(state.clusters[cluster]) : null);
+    if (other === null) return before;
+    const view = await withPower(before, alone === undefined ? [other] : [other, alone.node], state, d);
+    if (alone === undefined) return view;
+    const why = whyNotRegainQuorum({
+      inventory,
+      observation: withViews(observation, view),
+      state,
+      cluster,
+      alone,
+      machine: (await runtime.machine?.()) ?? { addresses: [], upMs: 0 },
+      now: runtime.clock.now(),
+    });
+    const problems =
+      why === null
+        ? [lowerVotesNotice(alone)]
+        : view.problems.map((text) => `${text}. ProxWarden does not run this command: ${why}`);
+    return { ...view, problems, bootedAlone: { ...alone, mayGoOn: why === null } };
+  });
 }
 
 function lowerVotesNotice({ node, other, starts }: BootedAlone): string {
   return `${node} has booted and has no quorum without ${other}, which has been powered off since before that boot; check-and-failover will run \`pvecm expected 1\` on ${node}, which then starts ${listed(starts, 30) || 'no guests'}`;
 }
 
-/** Adds the power state of nodes whose fences have not been read yet. */
-async function addPower(
+/** The view with the power state of nodes whose fences have not been read yet. */
+async function withPower(
   view: ClusterView,
   nodes: readonly string[],
   state: State,
   deps: ViewDeps,
-): Promise<void> {
+): Promise<ClusterView> {
   const unread = nodes.filter((node) => powerReadingsOf(view, node).length === 0);
-  const scratchView = { ...view };
-  await addFences(scratchView, unread, state, deps);
-  view.fences = [...view.fences.filter(({ node }) => !unread.includes(node)), ...scratchView.fences];
+  const fences = await readFences(view, unread, state, deps);
+  return { ...view, fences: [...view.fences.filter(({ node }) => !unread.includes(node)), ...fences] };
 }

@@ -12,12 +12,12 @@ import type { ViewDeps } from '../cluster/view.ts';
 import { isBeingPowerCycled } from '../../decide/proof/power-cycle.ts';
 
 /** Reads the fence status of `nodes`, and adds operators' confirmations that are still valid. */
-export async function addFences(
+export async function readFences(
   view: ClusterView,
   nodes: readonly string[],
   state: State,
   deps: ViewDeps,
-): Promise<void> {
+): Promise<FenceStatus[]> {
   const { cluster, runtime, signal } = deps;
   const doubts = new Map(
     view.nodes.map(({ name, online }) => [name, online ? null : fenceDoubt(state, view, name)]),
@@ -59,7 +59,7 @@ export async function addFences(
       });
     return found;
   });
-  view.fences = [...(await Promise.all(reads)).flat(), ...watchdogReads(view, nodes, state, deps)];
+  return [...(await Promise.all(reads)).flat(), ...watchdogReads(view, nodes, state, deps)];
 }
 
 /** Makes an "off" count as unknown, since it may come from another machine's plug. */

@@ -4,7 +4,7 @@
  */
 import { labelWithName } from '../../model/rehearsal.ts';
 import { outdatedConfigsText, whyNeverLowerVotes, type SurvivorFacts } from '../../decide/nodes/two-node.ts';
-import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { messageOf, rethrowUnlessRequestFailed, orUnknown } from '../../util/errors.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { QDEVICE_STOPPED_MARKER } from '../../model/cluster/two-node.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
@@ -14,6 +14,7 @@ import { NODE_DEADLINE_MS, viewThrough, type ViewDeps } from '../cluster/view.ts
 import { hostIn } from '../../util/url.ts';
 import { shellOutput, readAutostartGuests } from './shell-reads.ts';
 import { viewOfLoneBootedNode } from './booted-alone.ts';
+import type { Reading } from '../../model/cluster/reading.ts';
 
 interface SurvivorContext {
   readonly inventory: Pick<Inventory, 'guests'>;
@@ -74,7 +75,7 @@ async function withManualSteps(
  * The problems of the view. If several nodes respond and each sees only itself, the network between them has failed and
  * not a node, and the problem reports that.
  */
-export function partitionProblems({ endpoints, problems }: ClusterView): string[] {
+export function partitionProblems({ endpoints, problems }: ClusterView): readonly string[] {
   const responding = endpoints.filter(({ ok }) => ok);
   const names = [...new Set(responding.flatMap(({ node }) => node ?? []))].toSorted();
   const isPartitioned = responding.every(({ node, online }) => online.every((name) => name === node));
@@ -84,22 +85,18 @@ export function partitionProblems({ endpoints, problems }: ClusterView): string[
 }
 
 /**
- * Marks the view if ProxWarden runs on a node of a two-node cluster. Without a QDevice neither node can determine which
+ * Finds out whether ProxWarden runs on a node of a two-node cluster. Without a QDevice neither node can determine which
  * of them has failed: with `two_node: 1` both have quorum.
  */
-export async function markHostOnClusterNode(
+export async function readHostOnClusterNode(
   view: ClusterView,
   { api, runtime, signal }: ViewDeps,
-): Promise<void> {
-  if (!view.quorate || view.nodes.length !== 2 || view.nodes.every(({ online }) => online)) return;
+): Promise<Reading> {
+  if (!view.quorate || view.nodes.length !== 2 || view.nodes.every(({ online }) => online)) return {};
   const addresses = (await runtime.machine?.())?.addresses ?? [];
-  if (!view.nodes.some(({ ip }) => ip != null && addresses.includes(ip))) return;
-  try {
-    if ((await api.inspect.qdevice({ signal, timeoutMs: NODE_DEADLINE_MS })) !== null) return;
-  } catch (error) {
-    rethrowUnlessRequestFailed(error, signal);
-  }
-  view.runnerOnOne = true;
+  if (!view.nodes.some(({ ip }) => ip != null && addresses.includes(ip))) return {};
+  const device = await orUnknown(api.inspect.qdevice({ signal, timeoutMs: NODE_DEADLINE_MS }), signal);
+  return device == null ? { runnerOnOne: true } : {};
 }
 
 async function viewThroughSurvivor(

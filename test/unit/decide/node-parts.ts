@@ -2,8 +2,9 @@
 import type { FenceConfig } from '../../../lib/model/inventory/fence.ts';
 import type { ClusterView, NodeView } from '../../../lib/model/cluster/observation.ts';
 import { GIB } from './parts.ts';
+import type { Draft } from '../../draft.ts';
 
-export function nodeOf(name: string, patch: Partial<NodeView> = {}): NodeView {
+export function nodeOf(name: string, patch: Partial<Draft<NodeView>> = {}): Draft<NodeView> {
   return {
     name,
     online: true,
@@ -21,7 +22,7 @@ export function nodeOf(name: string, patch: Partial<NodeView> = {}): NodeView {
 }
 
 /** The node's own disk, and the NAS that all nodes share. */
-export function storagesOf(node: string): ClusterView['storages'] {
+export function storagesOf(node: string): Draft<ClusterView>['storages'] {
   const any = { node, active: true, used: 0, type: 'dir' };
   return [
     { ...any, storage: 'local', shared: false, content: ['rootdir'], total: 100 * GIB },

@@ -8,6 +8,7 @@ import type { Lineage } from '../../../lib/model/copies/lineage.ts';
 import { parseCopyKey } from '../../../lib/decide/copies/names.ts';
 import type { ProtectedGuest } from '../../../lib/model/inventory/inventory.ts';
 import type { GuestState } from '../../../lib/model/state/state.ts';
+import type { Draft } from '../../draft.ts';
 
 export const NOW = Date.UTC(2026, 10, 22, 12, 0, 0);
 export const MINUTE = 60_000;
@@ -84,7 +85,7 @@ export function containerOf(patch: ContainerPatch = {}): ProtectedGuest {
   };
 }
 
-export function guestOf(node: string, vmid: number, patch: Partial<GuestView> = {}): GuestView {
+export function guestOf(node: string, vmid: number, patch: Partial<Draft<GuestView>> = {}): Draft<GuestView> {
   return {
     vmid,
     type: 'lxc',
@@ -100,7 +101,11 @@ export function guestOf(node: string, vmid: number, patch: Partial<GuestView> = 
   };
 }
 
-export function detailOf(node: string, vmid: number, patch: Partial<GuestDetail> = {}): GuestDetail {
+export function detailOf(
+  node: string,
+  vmid: number,
+  patch: Partial<Draft<GuestDetail>> = {},
+): Draft<GuestDetail> {
   return {
     vmid,
     node,
@@ -123,7 +128,7 @@ export function detailOf(node: string, vmid: number, patch: Partial<GuestDetail>
 }
 
 /** An unprivileged container of 1 GiB with a root disk of 8 GiB on vmbr0. */
-export function configOf(patch: Partial<ArchivedConfig> = {}): ArchivedConfig {
+export function configOf(patch: Partial<Draft<ArchivedConfig>> = {}): Draft<ArchivedConfig> {
   return {
     privileged: false,
     protection: false,
@@ -180,7 +185,9 @@ export function copyOf(patch: Partial<Copy> = {}): Copy {
 }
 
 /** The archive `nas:backup/ct101-60min`, of this container, one hour old. */
-export function backupOf(patch: Partial<BackupView> & { readonly minutes?: number } = {}): BackupView {
+export function backupOf(
+  patch: Partial<Draft<BackupView>> & { readonly minutes?: number } = {},
+): Draft<BackupView> {
   const { minutes = 60, vmid = 101, ...rest } = patch;
   return {
     cluster: 'home',
@@ -211,7 +218,9 @@ export function backupOf(patch: Partial<BackupView> & { readonly minutes?: numbe
   };
 }
 
-export function archivedOf(patch: Partial<NonNullable<BackupView['archived']>>): BackupView['archived'] {
+export function archivedOf(
+  patch: Partial<NonNullable<Draft<BackupView>['archived']>>,
+): Draft<BackupView>['archived'] {
   const { archived } = backupOf();
   return archived === null ? null : { ...archived, ...patch };
 }
@@ -219,7 +228,7 @@ export function archivedOf(patch: Partial<NonNullable<BackupView['archived']>>):
 export function probeOf(
   how: 'ok' | 'silent' | 'refused' | 'unasked',
   probe = 'tcp 10.0.0.53:53',
-): ProbeResult {
+): Draft<ProbeResult> {
   switch (how) {
     case 'ok':
       return { probe, ok: true, answered: true, latencyMs: 3, reason: 'responded in 3 ms', attempts: 1 };

@@ -16,8 +16,9 @@ import type { BootedAlone, OffSince } from '../../../lib/model/cluster/two-node.
 import { HTTP_FENCE } from './node-parts.ts';
 import { HOUR, identityOf, copyOf, MINUTE, NOW, probeOf } from './parts.ts';
 import { World } from './world.ts';
+import type { Draft } from '../../draft.ts';
 
-const ALONE: BootedAlone = {
+const ALONE: Draft<BootedAlone> = {
   node: 'pve2',
   other: 'pve1',
   host: '10.0.0.12',

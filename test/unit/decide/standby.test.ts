@@ -25,6 +25,7 @@ import { standbyOf } from '../../integration/state/standby-parts.ts';
 import type { GuestView } from '../../../lib/model/cluster/observation.ts';
 import { configOf, guestOf, lineOf, NOW } from './parts.ts';
 import { world, type World } from './world.ts';
+import type { Draft } from '../../draft.ts';
 
 const LINE: Standby = {
   container: 'dns',
@@ -190,7 +191,10 @@ test('the overview shows the newest startable standby, and any problems', () => 
 test('a standby that no failover could start now is not ready', () => {
   const own = standbyOf('dns', { at: NOW - 60_000 });
   const record = { lookedAt: NOW, containers: {}, standbys: [own] };
-  const said = (change: (w: World, there: GuestView) => void, options?: { saved: boolean }): string => {
+  const said = (
+    change: (w: World, there: Draft<GuestView>) => void,
+    options?: { saved: boolean },
+  ): string => {
     const w = world();
     const there = guestOf(own.node, own.vmid, { status: 'stopped' });
     w.view.guests.push(there);
@@ -200,7 +204,7 @@ test('a standby that no failover could start now is not ready', () => {
       .join();
   };
   const ready = 'standby on pve2 from the backup of 1 h ago (11:00)';
-  const lock = (name: string) => (_w: World, there: GuestView) => void (there.lock = name);
+  const lock = (name: string) => (_w: World, there: Draft<GuestView>) => void (there.lock = name);
   assert.equal(
     said(() => undefined),
     ready,

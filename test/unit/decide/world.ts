@@ -30,11 +30,12 @@ import {
   probeOf,
   type ContainerPatch,
 } from './parts.ts';
+import type { Draft } from '../../draft.ts';
 
 /** A world. Every method changes it and returns it, so that a test reads as a sentence. */
 export class World {
-  readonly view: ClusterView;
-  readonly observation: Observation;
+  readonly view: Draft<ClusterView>;
+  readonly observation: Draft<Observation>;
   readonly state: State = emptyState();
   readonly guests: Record<string, ProtectedGuest> = {};
   readonly fences: Record<string, FenceConfig[]> = {};
@@ -103,7 +104,12 @@ export class World {
   }
 
   /** Adds a running guest with its details and its interface. */
-  runs(node: string, vmid: number, guest: Partial<GuestView> = {}, detail: Partial<GuestDetail> = {}): this {
+  runs(
+    node: string,
+    vmid: number,
+    guest: Partial<Draft<GuestView>> = {},
+    detail: Partial<Draft<GuestDetail>> = {},
+  ): this {
     this.view.guests.push(guestOf(node, vmid, guest));
     this.view.details.push(detailOf(node, vmid, detail));
     if ((detail.status ?? 'running') === 'running') this.node(node).netstat?.push(vmid);
@@ -140,7 +146,7 @@ export class World {
   }
 
   /** Stops a guest, as its own node reports: no interface, onboot=0. `detail` may name an operator's task. */
-  stops(node: string, vmid: number, detail: Partial<GuestDetail> = {}): this {
+  stops(node: string, vmid: number, detail: Partial<Draft<GuestDetail>> = {}): this {
     const guest = this.view.guests.find((g) => g.node === node && g.vmid === vmid);
     if (guest !== undefined) guest.status = 'stopped';
     this.changeDetail(node, vmid, { status: 'stopped', onboot: false, ...detail });
@@ -149,7 +155,7 @@ export class World {
     return this;
   }
 
-  changeDetail(node: string, vmid: number, patch: Partial<GuestDetail>): this {
+  changeDetail(node: string, vmid: number, patch: Partial<Draft<GuestDetail>>): this {
     const index = this.view.details.findIndex((d) => d.node === node && d.vmid === vmid);
     const before = this.view.details[index] ?? detailOf(node, vmid);
     if (index !== -1) this.view.details.splice(index, 1);
@@ -235,7 +241,7 @@ export class World {
     return this;
   }
 
-  node(name: string): NodeView {
+  node(name: string): Draft<NodeView> {
     const node = this.view.nodes.find((n) => n.name === name);
     if (node === undefined) throw new Error(`no node ${name} in this world`);
     return node;

@@ -16,7 +16,7 @@ import { vmidOfEpoch } from '../../../model/inventory/vmid-pool.ts';
 import type { ActContext } from '../../operation/context.ts';
 import { reservationsOfOthers } from '../../operation/running.ts';
 import type { ManualRestoreRequest } from './manual-restore.ts';
-import { addOnbootOff } from '../onboot-by-shell.ts';
+import { withOnbootOff } from '../onboot-by-shell.ts';
 import {
   refuseOtherInstance,
   findCurrentCopy,
@@ -121,8 +121,8 @@ async function assertCouldStart(
   options: RestoreOptions,
 ): Promise<void> {
   const observeOptions = { neighbours: true, backups: false, suspects: [from] };
-  const observation = await observeGuestFresh(context, guest, observeOptions);
-  await addOnbootOff(context, guest, observation, from);
+  const seen = await observeGuestFresh(context, guest, observeOptions);
+  const observation = await withOnbootOff(context, guest, seen, from);
   const now = context.runtime.clock.now();
   const hours = Math.max(1, Math.ceil(dataLossMs(backup, { now }) / 3_600_000) + 1);
   const refusal = refusalBeforeRestore(

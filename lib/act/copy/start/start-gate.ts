@@ -25,7 +25,7 @@ import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import type { ActContext } from '../../operation/context.ts';
 import { observeGuestFresh } from '../../operation/observe-fresh.ts';
-import { addOnbootOff } from '../onboot-by-shell.ts';
+import { withOnbootOff } from '../onboot-by-shell.ts';
 import type { OperationContext } from '../../operation/steps.ts';
 import { repeatFailedReads } from '../../operation/repeat-reads.ts';
 
@@ -72,15 +72,15 @@ async function evaluateOnce(
   input: StartGateInput,
   waitForBackup: () => Promise<boolean>,
 ): Promise<{ readonly waitMs: number; readonly until: number }> {
-  const observation = await observeGuestFresh(context, input.guest, {
+  const seen = await observeGuestFresh(context, input.guest, {
     neighbours: true,
     backups: false,
     suspects: input.from === null ? [] : [input.from],
   });
   // A job for all guests also backs up a copy that has not been started yet.
-  if (mayBeBackupLock(detailOfCopy(observation, input.copy)?.lock) && (await waitForBackup()))
+  if (mayBeBackupLock(detailOfCopy(seen, input.copy)?.lock) && (await waitForBackup()))
     return { waitMs: 1, until: 0 };
-  await addOnbootOff(context, input.guest, observation, input.from);
+  const observation = await withOnbootOff(context, input.guest, seen, input.from);
   const start: StartInput = {
     ...input,
     ranHere: input.putBack !== undefined,
@@ -151,14 +151,14 @@ export async function stopGate(
   inPlace?: 'restart',
 ): Promise<void> {
   const seen = await observeGuestFresh(context, guest, { neighbours: true, backups: false });
-  await addOnbootOff(context, guest, seen, null);
+  const observation = await withOnbootOff(context, guest, seen, null);
   const problems = startProblems({
     guest,
     copy: at,
     from: null,
     inPlace,
     inventory: context.inventory,
-    observation: asIfStopped(seen, guest, at),
+    observation: asIfStopped(observation, guest, at),
     now: context.runtime.clock.now(),
     state: context.state.read(),
   });

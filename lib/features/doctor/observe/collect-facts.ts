@@ -10,10 +10,10 @@ import type { State } from '../../../model/state/state.ts';
 import { readPlugSettings } from '../../../fence/power-on-state.ts';
 import { withGuestProbes, type GuestProbeApi } from '../../../observe/checks/guest-probes.ts';
 import { observe } from '../../../observe/observe.ts';
-import { addFences } from '../../../observe/nodes/fences.ts';
+import { readFences } from '../../../observe/nodes/fences.ts';
 import { backupDirectories } from './backup-directories.ts';
 import { clusterView } from '../../../observe/cluster/view.ts';
-import { verifyStorageAccess } from './storage-access.ts';
+import { readStorageAccess } from './storage-access.ts';
 import { lastBackupResults } from '../../../observe/backups/backup-results.ts';
 import { readSecretHosts } from './notify-hosts.ts';
 import { readRoutes, readRunningGuests } from './network.ts';
@@ -25,6 +25,7 @@ import { hostIn } from '../../../util/url.ts';
 import { withFreshPairChecks } from './pair-checks.ts';
 import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
 import type { PowerOnSetting } from '../../../model/inventory/fence.ts';
+import { withReadings, withViews } from '../../../model/cluster/reading.ts';
 
 /** A cluster's API, or the reason why there is no token for it. */
 export type ClusterAccess =
@@ -64,7 +65,7 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
     .filter((c) => access.has(c.cluster) && c.mode !== 'off' && (input.only?.has(c.name) ?? true))
     .map((c) => c.name);
   const only = new Set(names);
-  const [observation, clusters] = await Promise.all([
+  const [polled, clusters] = await Promise.all([
     observe({ inventory, state, apis, runtime, signal, only, focus: only }),
     Promise.all(
       [...access].map(async ([name, clusterAccess]) => {
@@ -75,22 +76,24 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
       }),
     ),
   ]);
-  const running = await Promise.all(
+  const examined = await Promise.all(
     [...apis].map(async ([name, api]) => {
       const cluster = inventory.clusters[name];
       if (cluster === undefined) return [];
       const deps = { api, cluster, runtime, signal };
-      const view = (observation.clusters[name] ??= await clusterView(deps));
+      const view = polled.clusters[name] ?? (await clusterView(deps));
       // Also read the fences of online nodes: a plug that doesn't respond now won't respond when it is needed.
-      await addFences(view, Object.keys(cluster.nodes), state, deps);
+      const fences = await readFences(view, Object.keys(cluster.nodes), state, deps);
       const selected = Object.values(inventory.guests).filter((c) => only.has(c.name));
       const wanted = new Map(
         selected.flatMap((c) => backupStoragesIn(c, name).map((id) => [id, c.vmid] as const)),
       );
-      await verifyStorageAccess(view, wanted, api, { signal, timeoutMs: READ_TIMEOUT_MS });
-      return [[name, await readRunningGuests(api, view, { signal, timeoutMs: READ_TIMEOUT_MS })] as const];
+      const options = { signal, timeoutMs: READ_TIMEOUT_MS };
+      const tested = withReadings(view, { fences }, await readStorageAccess(view, wanted, api, options));
+      return [[name, { view: tested, ...(await readRunningGuests(api, tested, options)) }] as const];
     }),
   ).then((all) => new Map(all.flat()));
+  const observation = withViews(polled, ...[...examined.values()].map(({ view }) => view));
   // After the checks and the fences, so that this machine has learned their MAC addresses.
   const secretHosts = readSecretHosts(inventory.notify, runtime.env);
   const hosts = dependenciesOf(inventory, Object.fromEntries(clusters.flat()), secretHosts).map(
@@ -106,7 +109,7 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
     drilling: input.drilling,
     standbys: input.standbys,
     journals: input.journals,
-    network: { routes, secretHosts, guests: [...running.values()].flatMap(({ guests }) => guests) },
+    network: { routes, secretHosts, guests: [...examined.values()].flatMap(({ guests }) => guests) },
     clusters: Object.fromEntries(
       clusters.flat().map(([name, facts]) => [
         name,
@@ -114,7 +117,7 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
           ...facts,
           unread: [
             ...facts.unread,
-            ...(running.get(name)?.unread ?? []),
+            ...(examined.get(name)?.unread ?? []),
             ...(apis.get(name)?.skipped() ?? []),
           ],
         },

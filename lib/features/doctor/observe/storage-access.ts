@@ -7,18 +7,20 @@ import type { ClusterView } from '../../../model/cluster/observation.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import type { CallOptions } from '../../../pve/http/transport.ts';
 import { groupBy } from '../../../util/lists.ts';
+import type { Reading, StorageReading } from '../../../model/cluster/reading.ts';
 
 /**
- * Marks storages in the view as inactive where they can't be listed, or where a node sees a directory of its own, such as
+ * Reports storages as inactive where they can't be listed, or where a node sees a directory of its own, such as
  * an unmounted mount point. To keep responses small, only the backups of one vmid are listed, except in a directory:
  * Proxmox VE does not verify that one is shared.
  */
-export async function verifyStorageAccess(
+export async function readStorageAccess(
   view: ClusterView,
   wanted: ReadonlyMap<string, number>,
   api: Pick<PveApi, 'backups'>,
   options: CallOptions,
-): Promise<void> {
+): Promise<Reading> {
+  const storages: StorageReading[] = [];
   const responding = new Set(view.nodes.filter((n) => n.online && n.apiAnswers === true).map((n) => n.name));
   const lists = await Promise.all(
     view.storages
@@ -33,7 +35,7 @@ export async function verifyStorageAccess(
           ];
         } catch (error) {
           rethrowUnlessRequestFailed(error, options.signal);
-          storage.active = false;
+          storages.push({ ...storage, active: false });
           return [];
         }
       }),
@@ -47,9 +49,11 @@ export async function verifyStorageAccess(
     });
     if (filled.length === 0 || all.length === 1) continue;
     if (lone.length === filled.length && lone[0]?.storage.type === 'dir')
-      for (const storage of view.storages) storage.shared &&= storage.storage !== id;
+      for (const { name } of view.nodes) storages.push({ node: name, storage: id, shared: false });
     else
       for (const own of all)
-        own.storage.active = filled.includes(own) && (filled.length === 1 || !lone.includes(own));
+        if (!filled.includes(own) || (filled.length > 1 && lone.includes(own)))
+          storages.push({ ...own.storage, active: false });
   }
+  return { storages };
 }

@@ -162,7 +162,7 @@ async function confirm(b: ActBench): Promise<void> {
 }
 
 async function confirmations(b: ActBench): Promise<FenceStatus[]> {
-  return (await seen(b)).clusters['home']?.fences ?? [];
+  return [...((await seen(b)).clusters['home']?.fences ?? [])];
 }
 
 function manual(t: TestContext): ActBench {

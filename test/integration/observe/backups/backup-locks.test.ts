@@ -1,7 +1,7 @@
 /** Tests whether the backup that has locked a container is over. Only then may the lock be removed. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { addBackupLocks } from '../../../../lib/observe/backups/backup-locks.ts';
+import { readBackupLocks } from '../../../../lib/observe/backups/backup-locks.ts';
 import { ActBench, SPEC } from '../../act/bench.ts';
 import { detailOf } from '../../../unit/decide/parts.ts';
 import { world } from '../../../unit/decide/world.ts';
@@ -28,8 +28,8 @@ for (const [what, change, cut] of cases)
     await bench.run(Promise.resolve(change(bench)));
     const { view } = world();
     view.details = [detailOf('pve1', 101, { lock: 'backup' }), detailOf('pve2', 102)];
-    await bench.run(addBackupLocks(view, { api, cluster, runtime }));
-    assert.deepEqual(view.backupLocks, cut === null ? [] : [{ node: 'pve1', vmid: 101, cut }]);
+    const { backupLocks } = await bench.run(readBackupLocks(view, { api, cluster, runtime }));
+    assert.deepEqual(backupLocks, cut === null ? [] : [{ node: 'pve1', vmid: 101, cut }]);
   });
 
 test('an interrupted read of a backup lock rejects, and is not taken for a node that does not respond', async (t) => {
@@ -39,6 +39,6 @@ test('an interrupted read of a backup lock rejects, and is not taken for a node 
   assert.ok(api !== undefined && cluster !== undefined);
   const { view } = world();
   view.details = [detailOf('pve1', 101, { lock: 'backup' })];
-  const reading = addBackupLocks(view, { api, cluster, runtime, signal: AbortSignal.abort() });
+  const reading = readBackupLocks(view, { api, cluster, runtime, signal: AbortSignal.abort() });
   await assert.rejects(bench.run(reading), { failure: 'aborted' });
 });

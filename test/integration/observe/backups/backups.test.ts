@@ -19,6 +19,7 @@ import {
 } from '../../../unit/decide/parts.ts';
 import { world } from '../../../unit/decide/world.ts';
 import { nextToInspect } from '../../../../lib/decide/backups/to-inspect.ts';
+import type { Draft } from '../../../draft.ts';
 
 const PBS: StorageDefinition = {
   storage: 'nas',
@@ -33,7 +34,7 @@ const PBS: StorageDefinition = {
 
 class Store {
   readonly asked: string[] = [];
-  readonly view: ClusterView;
+  readonly view: Draft<ClusterView>;
   listed: BackupView[] = [];
   /** By node: why it can't list the storage. */
   readonly broken = new Map<string, string>();
@@ -84,7 +85,7 @@ class Store {
   }
 }
 
-function snapshot(minutes: number, patch: Partial<BackupView> = {}): BackupView {
+function snapshot(minutes: number, patch: Draft<Partial<BackupView>> = {}): BackupView {
   const time = new Date(NOW - minutes * MINUTE).toISOString().slice(0, 19);
   return backupOf({ minutes, volid: `nas:backup/ct/101/${time}Z`, archived: null, ...patch });
 }

@@ -8,6 +8,7 @@ import type { BackupView } from '../../../../lib/model/cluster/storage.ts';
 import type { RetentionPolicy } from '../../../../lib/model/inventory/inventory.ts';
 import { archivedOf, at, backupOf, containerOf, HOUR, copyOf, lineOf, MAC, MINUTE, NOW } from '../parts.ts';
 import { fc } from '../../../seeded.ts';
+import type { Draft } from '../../../draft.ts';
 
 const NOTHING: RetentionPolicy = { last: 0, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
 const DAY = 24 * HOUR;
@@ -149,7 +150,7 @@ const OURS = formatBackupNotes({
   operation: 'op-20261122T100000-aaaaaa',
 });
 
-function ours(minutes: number, patch: Partial<BackupView> = {}): BackupView {
+function ours(minutes: number, patch: Draft<Partial<BackupView>> = {}): BackupView {
   return backupOf({ minutes, notes: OURS, ...patch });
 }
 

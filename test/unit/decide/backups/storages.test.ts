@@ -13,6 +13,7 @@ import type { Observation } from '../../../../lib/model/cluster/observation.ts';
 import type { BackupView, StorageView } from '../../../../lib/model/cluster/storage.ts';
 import { archivedOf, backupOf, containerOf, copyOf, MAC, NOW } from '../parts.ts';
 import { world } from '../world.ts';
+import type { Draft } from '../../../draft.ts';
 
 const guest = containerOf({ backup: { storage: 'one', storages: ['one', 'two'] } });
 const copy = copyOf();
@@ -20,7 +21,7 @@ const PVE2 = [{ cluster: 'home', node: 'pve2' }];
 
 /** Both storages are shared and active on all nodes, unless `patch` changes that. */
 function seen(
-  patch: (storage: string, node: string) => Partial<StorageView> = () => ({}),
+  patch: (storage: string, node: string) => Draft<Partial<StorageView>> = () => ({}),
   backups: BackupView[] = [],
 ): Observation {
   const { view, observation } = world();
@@ -39,7 +40,7 @@ function seen(
   return { ...observation, backups };
 }
 
-function on(storage: string, minutes: number, patch: Partial<BackupView> = {}): BackupView {
+function on(storage: string, minutes: number, patch: Draft<Partial<BackupView>> = {}): BackupView {
   return backupOf({ storage, minutes, volid: `${storage}:backup/ct101-${minutes}min`, ...patch });
 }
 

@@ -4,11 +4,12 @@ import { test } from 'node:test';
 import { nextToInspect, type BackupSearch } from '../../../../lib/decide/backups/to-inspect.ts';
 import type { BackupView } from '../../../../lib/model/cluster/storage.ts';
 import { backupOf, containerOf, copyOf, MAC, MINUTE, NOW } from '../parts.ts';
+import type { Draft } from '../../../draft.ts';
 
 /** The ages (minutes) of the backups that the search reads. `patch` changes a backup by its age. */
 function inspected(
   search: Partial<BackupSearch>,
-  patch: (minutes: number) => Partial<BackupView> = () => ({}),
+  patch: (minutes: number) => Draft<Partial<BackupView>> = () => ({}),
 ): number[] {
   const ages = Array.from({ length: 288 }, (_, index) => 5 + index * 5);
   const read = new Set<number>();

@@ -7,11 +7,12 @@ import type { HaEntry } from '../../../../lib/model/cluster/ha.ts';
 import type { CachedCopy } from '../../../../lib/model/state/state.ts';
 import { nodeOf } from '../node-parts.ts';
 import { guestOf, MINUTE, NOW } from '../parts.ts';
+import type { Draft } from '../../../draft.ts';
 
 interface Change {
   readonly known?: Partial<CachedCopy>;
-  readonly guest?: Partial<GuestView>;
-  readonly node?: Partial<NodeView>;
+  readonly guest?: Partial<Draft<GuestView>>;
+  readonly node?: Partial<Draft<NodeView>>;
   readonly ha?: readonly HaEntry[];
 }
 

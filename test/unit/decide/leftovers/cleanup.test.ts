@@ -8,6 +8,7 @@ import type { GuestDetail } from '../../../../lib/model/cluster/observation.ts';
 import type { Verdict } from '../../../../lib/model/decision.ts';
 import { backupOf, configOf, detailOf, copyOf, lineOf, MAC, NOW } from '../parts.ts';
 import { world, type World } from '../world.ts';
+import type { Draft } from '../../../draft.ts';
 
 const LONG_AGO = NOW - CLEANUP_AFTER_MS - 1;
 const COPY = lineOf({ epoch: 1, phase: 'live', at: LONG_AGO });
@@ -19,8 +20,8 @@ const mounts = (source: string) => ({
 });
 
 interface Change {
-  readonly old?: Partial<GuestDetail>;
-  readonly copy?: Partial<GuestDetail>;
+  readonly old?: Partial<Draft<GuestDetail>>;
+  readonly copy?: Partial<Draft<GuestDetail>>;
   readonly verdict?: Verdict['kind'];
   readonly world?: (w: World) => unknown;
 }

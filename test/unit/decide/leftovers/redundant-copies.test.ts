@@ -9,6 +9,7 @@ import {
 import type { ClusterView } from '../../../../lib/model/cluster/observation.ts';
 import { archivedOf, backupOf, configOf, detailOf, NOW } from '../parts.ts';
 import { world, type World } from '../world.ts';
+import type { Draft } from '../../../draft.ts';
 
 const HOUR = 3_600_000;
 const DISK = {
@@ -24,7 +25,7 @@ const DISK = {
 /** CT 101 was stopped, backed up and restored as 1000101, and that one as 2000101. */
 function moved(
   whole: readonly ('yes' | undefined)[] = ['yes', 'yes'],
-  change: (lines: ClusterView['lineages'], w: World) => unknown = () => undefined,
+  change: (lines: Draft<ClusterView>['lineages'], w: World) => unknown = () => undefined,
 ) {
   const w = world().stops('pve1', 101);
   w.copy({ epoch: 1, node: 'pve2', at: NOW - 9 * HOUR, whole: whole[0] }, 'stopped');
@@ -118,7 +119,7 @@ for (const [what, change, goes] of successors)
     assert.equal(why, goes ? null : 'it may contain data written after its last backup');
   });
 
-function secondOf({ line }: ClusterView['lineages'][number]): ClusterView['lineages'][number] {
+function secondOf({ line }: Draft<ClusterView>['lineages'][number]): Draft<ClusterView>['lineages'][number] {
   return { node: 'pve3', vmid: 3_000_101, line: { ...line, node: 'pve3', vmid: 3_000_101 } };
 }
 

@@ -10,6 +10,7 @@ import { withLastKnownMembers } from '../../../../lib/decide/nodes/unreachable-c
 import type { ProtectedGuest } from '../../../../lib/model/inventory/inventory.ts';
 import { backupOf, guestOf, copyOf, lineOf, MINUTE, NOW } from '../parts.ts';
 import { World } from '../world.ts';
+import type { Draft } from '../../../draft.ts';
 
 const CELLAR = { cluster: 'cellar', node: 'pve9' };
 const ELSEWHERE: ProtectedGuest['elsewhere'] = {
@@ -17,9 +18,9 @@ const ELSEWHERE: ProtectedGuest['elsewhere'] = {
 };
 
 /** Home is a stand-alone node with dns on it, and cellar is another one that may take it. The state has seen both. */
-function pair(): World & { readonly cellar: ClusterView } {
+function pair(): World & { readonly cellar: Draft<ClusterView> } {
   const far = new World(['pve9']).view;
-  const cellar: ClusterView = {
+  const cellar: Draft<ClusterView> = {
     ...far,
     cluster: 'cellar',
     standalone: true,
@@ -61,7 +62,7 @@ function pair(): World & { readonly cellar: ClusterView } {
 }
 
 /** No node of the cluster responds any more. */
-function silent(view: ClusterView): ClusterView {
+function silent(view: Draft<ClusterView>): Draft<ClusterView> {
   return {
     ...view,
     endpoints: view.endpoints.map((e) => ({
@@ -86,7 +87,7 @@ function silent(view: ClusterView): ClusterView {
 function dead(w = pair()): typeof w {
   w.answers('dns', 'silent').failed();
   w.observation.backups = w.observation.backups.filter((b) => b.cluster !== 'home');
-  w.observation.clusters['home'] = withLastKnownMembers(silent(w.view), w.state);
+  Object.assign(w.observation.clusters, { home: withLastKnownMembers(silent(w.view), w.state) });
   return w;
 }
 
@@ -213,7 +214,7 @@ describe('a guest on an unresponsive stand-alone node', () => {
 describe('a cluster that could hold a later copy', () => {
   const living = () => pair().answers('dns', 'refused').failed().record('dns', { restartedAt: 1 });
   const hide = (w: ReturnType<typeof pair>) => {
-    w.observation.clusters['cellar'] = withLastKnownMembers(silent(w.cellar), w.state);
+    Object.assign(w.observation.clusters, { cellar: withLastKnownMembers(silent(w.cellar), w.state) });
     return w;
   };
 
@@ -313,7 +314,7 @@ describe('copies in several clusters', () => {
     const w = pair();
     const copy = copyOf({ cluster: 'cellar', node: 'pve9', vmid: 101, epoch: 1, phase: 'live' });
     w.record('dns', { current: copy });
-    w.observation.clusters['cellar'] = withLastKnownMembers(silent(w.cellar), w.state);
+    Object.assign(w.observation.clusters, { cellar: withLastKnownMembers(silent(w.cellar), w.state) });
     const { current } = copiesOf(w.container(), w.observation, w.state.containers['dns']);
     assert.deepEqual(current, copy);
   });

@@ -5,11 +5,12 @@ import type { BackupView } from '../../../../lib/model/cluster/storage.ts';
 import { backupOf, copyOf, HOUR, MINUTE, NOW } from '../parts.ts';
 import { seenStandby } from '../standby-parts.ts';
 import { world, type World } from '../world.ts';
+import type { Draft } from '../../../draft.ts';
 
 const NEWEST = backupOf({ minutes: 60 });
 
 /** pve1 has failed. The standby has the backup of `minutes` ago; `listed`: what the storage shows of that backup. */
-function behind(maxLagMs: number, listed: Partial<BackupView> | null = {}, minutes = 90): World {
+function behind(maxLagMs: number, listed: Partial<Draft<BackupView>> | null = {}, minutes = 90): World {
   const target = { cluster: 'home', node: 'pve3' };
   const backup = backupOf({ minutes, volid: seenStandby().source, archived: null, ...listed });
   const standby = seenStandby({ source: backup.volid, backupAt: backup.at });

@@ -9,6 +9,7 @@ import type { ProtectedGuest } from '../../../../lib/model/inventory/inventory.t
 import type { StorageView } from '../../../../lib/model/cluster/storage.ts';
 import { archivedOf, backupOf, configOf, containerOf, GIB, lineOf } from '../parts.ts';
 import { world } from '../world.ts';
+import type { Draft } from '../../../draft.ts';
 
 const VMBR0: Bridge = { name: 'vmbr0', vlanAware: false, hasPort: true, vids: null };
 
@@ -35,7 +36,7 @@ const UNSAVED = mountOf({ backup: false });
 const ROOT = mountOf({ key: 'rootfs', path: '/', bytes: 8 * GIB });
 
 interface Row {
-  readonly archived?: Partial<ArchivedConfig>;
+  readonly archived?: Partial<Draft<ArchivedConfig>>;
   readonly mounts?: readonly Mount[];
   readonly failover?: Partial<ProtectedGuest['failover']>;
   readonly target?: Partial<RestoreTarget>;
@@ -49,7 +50,7 @@ function issuesOf({ archived = {}, mounts, failover = {}, target = {} }: Row): s
   );
 }
 
-const net = (patch: Partial<ArchivedConfig['nets'][number]>) => ({
+const net = (patch: Partial<Draft<ArchivedConfig>['nets'][number]>) => ({
   archived: { nets: [{ key: 'net0', bridge: 'vmbr0', tag: null, trunks: null, ...patch }] },
 });
 const bridge = (patch: Partial<Bridge>) => ({ target: { bridges: [{ ...VMBR0, ...patch }] } });

@@ -8,6 +8,8 @@ import { choosePlacement, type Placement } from '../../../../lib/decide/target/p
 import type { PlacementInput } from '../../../../lib/decide/target/placement-input.ts';
 import { backupOf, configOf, detailOf, GIB, guestOf, copyOf } from '../parts.ts';
 import { dueWorld, world, type World } from '../world.ts';
+import type { Draft } from '../../../draft.ts';
+import { withReadings, withViews } from '../../../../lib/model/cluster/reading.ts';
 
 function placed(w: World, patch: Partial<PlacementInput> = {}): Placement {
   return choosePlacement(inputOf(w, patch));
@@ -254,7 +256,7 @@ function onThinPool(free: number, patch: Partial<PlacementInput> = {}): Placemen
 
 const PVE2 = { cluster: 'home', node: 'pve2' };
 
-function disk(bytes: number): ArchivedConfig {
+function disk(bytes: number): Draft<ArchivedConfig> {
   return configOf({ mounts: configOf().mounts.map((mount) => ({ ...mount, bytes })) });
 }
 
@@ -291,8 +293,9 @@ test('a running restore counts with the part of its need that it has not written
 test('an old copy that is replaced frees up to the size of its disks', () => {
   const fitsOver = (size: number): boolean => {
     const input = onThinPool(10, { over: copyOf({ node: 'pve2', vmid: 105 }) });
-    input.observation.clusters['home']?.details.push(detailOf('pve2', 105, { config: disk(size * GIB) }));
-    return fits(input);
+    const details = [detailOf('pve2', 105, { config: disk(size * GIB) })];
+    const views = Object.values(input.observation.clusters).map((view) => withReadings(view, { details }));
+    return fits({ ...input, observation: withViews(input.observation, ...views) });
   };
   assert.deepEqual([26, 25].map(fitsOver), [true, false]);
 });

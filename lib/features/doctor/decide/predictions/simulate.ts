@@ -23,6 +23,7 @@ import { survivorWithout } from './surviving-node.ts';
 import { addressesOnNode } from '../dependencies/addresses.ts';
 import { viewWithoutQuorum, viewWithoutNode } from './without-node.ts';
 import { withSimulatedWitness } from '../cluster/pair.ts';
+import { withViews } from '../../../../model/cluster/reading.ts';
 
 export interface Simulation {
   readonly observation: Observation;
@@ -55,26 +56,16 @@ export function simulateNodeFailure(
     return at?.cluster === cluster && at.node === node;
   };
   const lostAddresses = addressesOnNode(facts, cluster, node);
-  const observation = simulateObservation(inventory, facts, lost, (spec) =>
-    lostAddresses.has(probeHost(spec)),
-  );
+  let observation = simulateObservation(inventory, facts, lost, (spec) => lostAddresses.has(probeHost(spec)));
   const state = withFailuresCounted(inventory, facts, lost);
   const view = observation.clusters[cluster];
-  if (view !== undefined && !offlineNodes(view).includes(node))
-    observation.clusters[cluster] = withLastKnownMembers(
-      viewWithoutNode(
-        view,
-        node,
-        facts.clusters[cluster],
-        facts.at,
-        survivorWithout(inventory, facts, cluster, node),
-      ),
-      state,
-    );
-  const failed = observation.clusters[cluster];
-  if (failed !== undefined && failed !== view)
-    observation.clusters[cluster] = withSimulatedWitness(failed, inventory.clusters[cluster], facts);
-  dropLocalBackups(observation, facts.observation, cluster);
+  if (view !== undefined && !offlineNodes(view).includes(node)) {
+    const survivor = survivorWithout(inventory, facts, cluster, node);
+    const rest = viewWithoutNode(view, node, facts.clusters[cluster], facts.at, survivor);
+    const failed = withLastKnownMembers(rest, state);
+    observation = withViews(observation, withSimulatedWitness(failed, inventory.clusters[cluster], facts));
+  }
+  observation = withoutLocalBackups(observation, facts.observation, cluster);
   // The runs that counted the failures got no response from the node either.
   state.silent[`${cluster}/${node}`] = { since: facts.at - MIN_OFFLINE_MS, at: facts.at };
   return { observation, state };
@@ -94,16 +85,13 @@ export function simulateNodePartition(
     () => false,
   );
   const before = observation.clusters[cluster];
-  if (before !== undefined) {
-    const view = viewWithoutNode(before, node, facts.clusters[cluster], facts.at);
-    observation.clusters[cluster] = {
-      ...view,
-      endpoints: view.endpoints.map((e) =>
-        e.node === node ? { ...e, ok: true, error: null, quorate: false, online: [node] } : e,
-      ),
-    };
-  }
-  return { observation, state: withFailuresCounted(inventory, facts, () => true) };
+  const state = withFailuresCounted(inventory, facts, () => true);
+  if (before === undefined) return { observation, state };
+  const view = viewWithoutNode(before, node, facts.clusters[cluster], facts.at);
+  const endpoints = view.endpoints.map((e) =>
+    e.node === node ? { ...e, ok: true, error: null, quorate: false, online: [node] } : e,
+  );
+  return { observation: withViews(observation, { ...view, endpoints }), state };
 }
 
 /** The ProxWarden host reaches nothing at all, or only nodes without quorum. */
@@ -114,9 +102,13 @@ export function simulateHostPartition(inventory: Inventory, facts: DoctorFacts):
     () => true,
     () => true,
   );
-  for (const view of Object.values(observation.clusters))
-    observation.clusters[view.cluster] = viewWithoutQuorum(view, 'no response', () => true);
-  return { observation, state: withFailuresCounted(inventory, facts, () => true) };
+  const views = Object.values(observation.clusters).map((view) =>
+    viewWithoutQuorum(view, 'no response', () => true),
+  );
+  return {
+    observation: withViews(observation, ...views),
+    state: withFailuresCounted(inventory, facts, () => true),
+  };
 }
 
 /** The guest runs on an online node, but its service does not respond. `restarted`: a restart has been tried. */
@@ -131,14 +123,14 @@ export function simulateServiceFailure(
   const observation = simulateObservation(inventory, facts, hung, () => false);
   const at = currentCopies(inventory, facts).get(guest.name);
   const view = at === null || at === undefined ? undefined : observation.clusters[at.cluster];
-  if (view !== undefined)
-    view.details = view.details.map((d) =>
-      d.vmid === at?.vmid && d.node === at.node ? { ...d, status: 'running', lock: null, lastTask: null } : d,
-    );
   const state = withFailuresCounted(inventory, facts, hung);
   const record = state.containers[guest.name];
   if (record !== undefined) record.restartedAt = restarted ? facts.at : null;
-  return { observation, state };
+  if (view === undefined) return { observation, state };
+  const details = view.details.map((d) =>
+    d.vmid === at?.vmid && d.node === at.node ? { ...d, status: 'running', lock: null, lastTask: null } : d,
+  );
+  return { observation: withViews(observation, { ...view, details }), state };
 }
 
 /** Copies the observation with fresh timestamps, and fails the checks of the `failing` guests and of lost canaries. */
@@ -238,18 +230,19 @@ function withFailuresCounted(
 }
 
 /** Removes backups on storages that no remaining node sees, since they can't be used. */
-function dropLocalBackups(supposed: Observation, real: Observation, cluster: string): void {
+function withoutLocalBackups(supposed: Observation, real: Observation, cluster: string): Observation {
   const view = supposed.clusters[cluster];
-  if (view === undefined) return;
+  if (view === undefined) return supposed;
   const seen = (v: ClusterView | undefined, storage: string): string | undefined => {
     const onlineNames = new Set(v?.nodes.filter((n) => n.online && n.apiAnswers === true).map((n) => n.name));
     return v?.storages.find((s) => s.storage === storage && s.active && onlineNames.has(s.node))?.node;
   };
-  supposed.backups = supposed.backups.filter((backup) => {
+  const backups = supposed.backups.filter((backup) => {
     if (backup.cluster !== cluster) return true;
     const now = seen(view, backup.storage);
     const shared = view.storages.find((s) => s.storage === backup.storage)?.shared ?? false;
     // A local storage on another node is a different one, even with the same name.
     return now !== undefined && (shared || now === seen(real.clusters[cluster], backup.storage));
   });
+  return { ...supposed, backups };
 }
