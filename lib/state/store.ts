@@ -1,16 +1,18 @@
 /** state.json: the data that persists between runs, stored with lowdb. Read without the lock, changed under it. */
 import { existsSync, lstatSync, type Stats } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { LowSync } from 'lowdb';
 import type { Clock } from '../util/clock.ts';
 import { errnoOf, InputError, StateError } from '../util/errors.ts';
 import { isOnClusterFs } from './directory/pmxcfs.ts';
 import { DurableJson, fileFailure, deepFreeze, removeStaleTempFiles } from './durable.ts';
-import { openKinds } from './kinds.ts';
+import { kindsFile, type Kinds } from './kinds.ts';
+import { decodeState, encodeKinds, encodeState, StateFile } from './legacy.ts';
 import { withLock } from './lock/lock.ts';
 import { assertQuorum } from './directory/members.ts';
 import { emptyState, SYSTEM_AUTHOR } from '../model/state/empty-state.ts';
-import { State } from '../model/state/state.ts';
+import type { State, StoredState } from '../model/state/state.ts';
 import { giveToOwner } from './directory/owner.ts';
 import { assertSupportedFileSystem, assertOnClusterFs, stateLocation } from './directory/location.ts';
 import { createDirectory } from '../util/directory.ts';
@@ -53,8 +55,10 @@ export function openState(dir: string, { clock }: { readonly clock: Clock }): St
   }
   ensureStateDirectory(folder);
   const file = stateFile(folder);
-  const kinds = openKinds(folder);
+  const kinds = kindsFile(folder);
   let seen = false;
+  /** While the files are unchanged, readers get the same object. */
+  let last: { stored: StoredState; guests: Kinds | undefined; state: State } | undefined;
   /** The state to use when there is no file. Throws StateError if this process has seen the file before. */
   const missingState = (): State => {
     if (seen)
@@ -64,15 +68,20 @@ export function openState(dir: string, { clock }: { readonly clock: Clock }): St
     return wasUsed(local) ? lostState(file.path, clock.now()) : emptyState();
   };
   const open = (assertHeld: () => void): LowSync<State> => {
+    let before: State['containers'] = {};
     // Create a new adapter each time, since another process may have written meanwhile.
     const adapter = {
       read: () => {
-        const state = file.read();
-        return state === null ? null : kinds.fillIn(state);
+        const stored = file.read();
+        const state = stored === null ? null : decodeState(stored, kinds.peek()?.guests ?? {});
+        before = { ...state?.containers };
+        return state;
       },
-      write: (data: State) => {
-        file.write(data, assertHeld);
-        kinds.save(data, assertHeld);
+      write: (state: State) => {
+        file.write(encodeState(state, before), assertHeld);
+        const guests = encodeKinds(state);
+        if (!isDeepStrictEqual(guests, kinds.peek()?.guests ?? {}))
+          kinds.write({ version: 1, guests }, assertHeld);
       },
     };
     const fileExists = existsSync(file.path);
@@ -90,10 +99,13 @@ export function openState(dir: string, { clock }: { readonly clock: Clock }): St
       if (isOnClusterFs(folder)) assertQuorum();
     },
     read() {
-      const state = file.peek();
-      if (state === null) return missingState();
+      const stored = file.peek();
+      if (stored === null) return missingState();
       seen = true;
-      return kinds.fillIn(state);
+      const guests = kinds.peek()?.guests;
+      if (last?.stored !== stored || last.guests !== guests)
+        last = { stored, guests, state: deepFreeze(decodeState(stored, guests ?? {})) };
+      return last.state;
     },
     async update(mutate) {
       assertSupportedFileSystem(folder);
@@ -110,14 +122,14 @@ export function openState(dir: string, { clock }: { readonly clock: Clock }): St
 }
 
 /** On pmxcfs the file is compressed: it grows with the fleet, and every 4 KiB is a message to all nodes. */
-function stateFile(folder: string): DurableJson<State> {
+function stateFile(folder: string): DurableJson<StoredState> {
   const packed = isOnClusterFs(folder);
   if (packed && tryLstat(join(folder, 'state.json')) !== undefined)
     throw new InputError(
       `${folder} contains an uncompressed state.json, but state on the cluster file system is compressed; run \`gzip ${join(folder, 'state.json')}\`, or move the file away`,
     );
   return new DurableJson(join(folder, packed ? 'state.json.gz' : 'state.json'), {
-    schema: State,
+    schema: StateFile,
     version: 1,
     packed,
     what: 'state file',

@@ -50,12 +50,12 @@ export async function endOf(stage: Stage): Promise<End> {
     backups: backups(stage),
     guards: await guards(stage),
     aside: labs.all.flatMap((lab) => [...lab.files('proxwarden/retired')].map(withoutIds)),
-    state: Object.entries(state.containers).map(([name, { current, error, attempt, autoFailovers }]) =>
+    state: Object.entries(state.containers).map(([name, { current, error, attempts, autoFailovers }]) =>
       [
         `${name} at ${current === null ? 'nowhere' : `${current.cluster}/${current.node}/${current.vmid}@${current.epoch}`}`,
         `${autoFailovers.length} of ${state.failovers.length} failovers`,
         ...(error === null ? [] : ['error state']),
-        ...(attempt === null ? [] : ['leftover attempt']),
+        ...(attempts.length === 0 ? [] : ['leftover attempt']),
       ].join(', '),
     ),
     running: operations.filter((op) => op.status === 'running').map((op) => `${op.kind} of ${op.container}`),

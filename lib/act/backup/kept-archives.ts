@@ -1,10 +1,5 @@
 /** Finds, records and releases a guest's kept archives (model/copies/kept-archive.ts). */
-import {
-  isKeptArchiveOf,
-  KEPT_ARCHIVE_REASON,
-  keptArchivesKey,
-  recordedArchives,
-} from '../../model/copies/kept-archive.ts';
+import { isKeptArchiveOf, recordedArchives } from '../../model/copies/kept-archive.ts';
 import type { Copy } from '../../model/decision.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { backupStoragesIn } from '../../model/inventory/backup-storages.ts';
@@ -107,10 +102,7 @@ async function updateRecord(
 ): Promise<void> {
   await state.update((s) => {
     const volids = [...new Set(change(recordedArchives(s, name)))].toSorted();
-    if (volids.length > 0) s.told[keptArchivesKey(name)] = volids.join('\n');
-    else delete s.told[keptArchivesKey(name)];
-    // Earlier versions that share the state don't know the notes, but never choose a backup on this list.
-    for (const volid of volids)
-      s.damagedBackups[archiveOf(volid)] ??= { at: runtime.clock.now(), why: KEPT_ARCHIVE_REASON };
+    s.keptArchives[name] = volids;
+    for (const volid of volids) s.replacedOriginals[archiveOf(volid)] ??= runtime.clock.now();
   });
 }

@@ -104,7 +104,7 @@ export async function listGuestBackups(
         wanted: new Set([...vmids, ...standbyVmids(vmid)]),
         toInspect: (listed) =>
           all ? listed : [...listed.filter(isOfInterest), ...nextToInspect(listed, search)],
-        damaged: state.damagedBackups,
+        state,
         hasAlternatives,
         through: hasAlternatives && isLocal ? current.node : undefined,
         signal: context.signal,

@@ -35,7 +35,7 @@ export async function protectPreOutageBackups(
   assessWith = assess,
 ): Promise<State> {
   const { inventory, state } = context;
-  const now = await restoreDroppedEntries(state);
+  const now = state.read();
   const isQuiet = Object.values(now.containers).every(
     (record) => !record.down && record.kept === undefined && !hasJustFailed(record, observation),
   );
@@ -136,28 +136,6 @@ export async function keepInsteadOfDamaged(
   for (const kept of state.containers[context.guest.name]?.kept ?? [])
     if (isMarkedDamaged(state, kept.volid)) await storeEntry(context, kept, { ...kept, released: true });
   if (isOurs) await storeEntry(context, backup, backup);
-}
-
-/**
- * Returns the state with entries restored that an older version dropped. An older version that shares the state drops
- * `kept` but preserves the notes in `told`. Without those notes the protection would never be removed.
- */
-async function restoreDroppedEntries(state: ActContext['state']): Promise<State> {
-  const now = state.read();
-  const isDropped = ([name, { kept }]: [string, GuestState]): boolean =>
-    kept === undefined && now.told[keyOf(name)] !== undefined;
-  if (!Object.entries(now.containers).some(isDropped)) return now;
-  return state.update((s) => {
-    for (const [name, record] of Object.entries(s.containers))
-      record.kept ??= s.told[keyOf(name)]?.split('\n').map((text) => {
-        const [cluster = '', volid = ''] = text.split(' ');
-        return { cluster, volid };
-      });
-  });
-}
-
-function keyOf(guest: string): string {
-  return `kept ${guest}`;
 }
 
 type EntryContext = ActContext & { readonly guest: ProtectedGuest };
@@ -285,10 +263,6 @@ async function storeEntry(
     }
     if (kept.length > 0) record.kept = kept;
     else delete record.kept;
-    const ours = kept.filter(({ refused }) => refused === undefined);
-    const key = keyOf(guest.name);
-    if (ours.length > 0) s.told[key] = ours.map(({ cluster, volid }) => `${cluster} ${volid}`).join('\n');
-    else delete s.told[key];
   });
 }
 

@@ -2,7 +2,7 @@
  * Records copies that an operation abandons and cannot delete, so that later runs recognize them as ProxWarden's own.
  */
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
-import { attemptsOf, withAttempts, type AbandonedCopy } from '../../model/copies/abandoned-copy.ts';
+import { attemptsOf, type AbandonedCopy } from '../../model/copies/abandoned-copy.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { emptyGuestState } from '../../model/state/empty-state.ts';
 import type { OperationContext } from '../operation/steps.ts';
@@ -54,6 +54,6 @@ async function replaceAttempts(
   await state.update((s) => {
     const record = s.containers[op.container] ?? emptyGuestState();
     const others = attemptsOf(record).filter((attempt) => !isSameLocation(attempt, at));
-    s.containers[op.container] = withAttempts(record, [...others, ...by]);
+    s.containers[op.container] = { ...record, attempts: [...others, ...by] };
   });
 }

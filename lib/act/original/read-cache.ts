@@ -1,5 +1,5 @@
 /** Caches which copies are stopped and which is running, as their nodes just reported (decide/copies/read-cache.ts). */
-import { attemptsOf, withAttempts, type AbandonedCopy } from '../../model/copies/abandoned-copy.ts';
+import { attemptsOf, type AbandonedCopy } from '../../model/copies/abandoned-copy.ts';
 import { storedKind } from '../../model/cluster/guest-kind.ts';
 import { mayHaveVmid } from '../../decide/copies/clusters-and-vmids.ts';
 import type { Assessment } from '../../decide/decision-input.ts';
@@ -50,7 +50,7 @@ export function dropDeletedAttempts(record: GuestState, observation: Observation
     if (isRetired(detail) || madeBy !== attempt.operation) return [];
     return [detail.status === 'running' ? { ...attempt, unstarted: undefined } : attempt];
   });
-  return withAttempts(record, still);
+  return { ...record, attempts: still };
 }
 
 /**

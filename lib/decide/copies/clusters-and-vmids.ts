@@ -12,10 +12,10 @@ import { parseNodeKey } from '../../model/cluster/node-key.ts';
 /** The guest's home cluster, its target clusters, and its last known cluster. Without duplicates, home first. */
 export function clustersOf(
   guest: Pick<ProtectedGuest, 'cluster' | 'nodes'>,
-  cached: Pick<GuestState, 'current' | 'attempt'> | undefined,
+  cached: Pick<GuestState, 'current' | 'attempts'> | undefined,
 ): string[] {
   const targets = guest.nodes.map((target) => target.cluster);
-  const known = [cached?.current, cached?.attempt].flatMap((i) => (i == null ? [] : [i.cluster]));
+  const known = [cached?.current, cached?.attempts.at(-1)].flatMap((i) => (i == null ? [] : [i.cluster]));
   return [...new Set([guest.cluster, ...targets, ...known])];
 }
 
@@ -23,7 +23,7 @@ export function clustersOf(
 export function viewsOf(
   guest: Pick<ProtectedGuest, 'cluster' | 'nodes'>,
   observation: Observation,
-  cached: Pick<GuestState, 'current' | 'attempt'> | undefined,
+  cached: Pick<GuestState, 'current' | 'attempts'> | undefined,
 ): ClusterView[] {
   return clustersOf(guest, cached).flatMap((name) => {
     const view = observation.clusters[name];

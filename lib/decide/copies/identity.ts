@@ -19,7 +19,7 @@ import { copyName } from './names.ts';
 export interface Subject {
   readonly guest: ProtectedGuest;
   readonly observation: Pick<Observation, 'clusters'>;
-  readonly record: Pick<GuestState, 'current' | 'attempt' | 'identity' | 'known'> | undefined;
+  readonly record: Pick<GuestState, 'current' | 'attempts' | 'identity' | 'known'> | undefined;
 }
 
 export type Place = Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>;

@@ -61,7 +61,7 @@ function whyUntrusted(claim: LineageClaim, subject: Subject): string | null {
   const { guest, observation, record } = subject;
   const { cluster, vmid, line } = claim;
   // A recorded copy stays on record, and needs proof, even if an operator has changed its interfaces since.
-  const isRecorded = [record?.current, record?.attempt, ...(record?.known?.copies ?? [])].some(
+  const isRecorded = [record?.current, record?.attempts.at(-1), ...(record?.known?.copies ?? [])].some(
     (known) => known != null && known.epoch === line.epoch && isSameVmid(known, claim),
   );
   if (isRecorded || (isSameVmid(guest, claim) && line.epoch < (record?.current?.epoch ?? 0))) return null;

@@ -30,8 +30,8 @@ export function confirmationStatus(
   {
     fenceConfirmed,
     lastSeenOnline,
-    takesDown,
-  }: Pick<State, 'fenceConfirmed' | 'lastSeenOnline' | 'takesDown'>,
+    suspectFences,
+  }: Pick<State, 'fenceConfirmed' | 'lastSeenOnline' | 'suspectFences'>,
   now: number,
 ): ConfirmationStatus | null {
   const confirmation = fenceConfirmed[place];
@@ -49,7 +49,7 @@ export function confirmationStatus(
   if (age <= -MEMBERSHIP_LAG_MS)
     return verdict(0, 'the confirmation is dated in the future because the clock was set back');
   if (age >= manual.validMs) return verdict(0, 'the confirmation has expired');
-  const others = nodesToConfirmTogether({ takesDown }, place);
+  const others = nodesToConfirmTogether({ suspectFences }, place);
   if (others.length > 0) return verdict(0, `a confirmation for ${others.join(' and ')} is also required`);
   return verdict(manual.validMs - age, '');
 }

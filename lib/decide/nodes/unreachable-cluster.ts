@@ -18,8 +18,10 @@ export function withLastKnownMembers(
 ): ClusterView {
   const known = clusters[view.cluster];
   if (known === undefined || view.via !== null || !isUnreachable(view)) return view;
-  const guests = Object.entries(containers).flatMap(([name, { current, attempt }]) =>
-    [current, attempt].flatMap((at) => (at?.cluster === view.cluster ? [lastKnownGuestView(name, at)] : [])),
+  const guests = Object.entries(containers).flatMap(([name, { current, attempts }]) =>
+    [current, attempts.at(-1) ?? null].flatMap((at) =>
+      at?.cluster === view.cluster ? [lastKnownGuestView(name, at)] : [],
+    ),
   );
   return {
     ...view,

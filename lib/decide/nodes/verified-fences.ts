@@ -3,7 +3,6 @@ import { createHash } from 'node:crypto';
 import { fenceDeviceIds, switchesPower } from '../../model/inventory/fence.ts';
 import type { FenceConfig } from '../../model/inventory/fence.ts';
 import type { State } from '../../model/state/state.ts';
-import { isSuspicionKey } from './wrong-plug.ts';
 
 /** A fingerprint of the switched device. It differs for each plug, and for each socket of a power strip. */
 export function fenceFingerprint(fence: FenceConfig): string {
@@ -14,13 +13,13 @@ export function fenceFingerprint(fence: FenceConfig): string {
 
 /** Records that a fence powered off its own node. If other nodes go down at that time, this plug is not the cause. */
 export function recordFenceVerified(
-  { takesDown, fenced }: Pick<State, 'takesDown' | 'fenced'>,
+  { takesDown, suspectFences, fenced }: Pick<State, 'takesDown' | 'suspectFences' | 'fenced'>,
   place: string,
   fence: FenceConfig,
   now: number,
 ): void {
-  const known = Object.entries(takesDown[place] ?? {}).filter(([print]) => !isSuspicionKey(print));
-  takesDown[place] = Object.fromEntries([...known, [fenceFingerprint(fence), now]]);
+  takesDown[place] = { ...takesDown[place], [fenceFingerprint(fence)]: now };
+  delete suspectFences[place];
   const order = fenced[place];
   if (order !== undefined) order.othersOnline = [];
 }

@@ -7,13 +7,12 @@ import type { ClusterView } from '../../model/cluster/observation.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';
+import type { FenceSuspicion } from '../../model/cluster/fence-status.ts';
 
 const WITHIN_MS = 60_000;
-/** Stored beside a suspicion, where an older version takes it for the fingerprint of some other fence. */
-const MISREPORTED = 'misreported';
 
-type FenceHistory = Pick<State, 'fenced' | 'lastSeenOnline' | 'takesDown'>;
-export type WrongPlugState = FenceHistory & Pick<State, 'fenceConfirmed'>;
+type FenceHistory = Pick<State, 'fenced' | 'lastSeenOnline' | 'suspectFences'>;
+export type WrongPlugState = FenceHistory & Pick<State, 'fenceConfirmed' | 'takesDown'>;
 
 export interface FenceDoubt {
   readonly why: string;
@@ -39,16 +38,18 @@ export function fenceDoubt(state: FenceHistory, view: ClusterView, node: string)
 
 /** Distrusts the fences of a node that responded while one of them reported "off". */
 export function distrustFences(kept: WrongPlugState, place: string, at: number): void {
-  if (!waitsForRehearsal(kept, place)) kept.takesDown[place] = { [place]: at, [MISREPORTED]: at };
+  if (waitsForRehearsal(kept, place)) return;
+  delete kept.takesDown[place];
+  kept.suspectFences[place] = { at, others: [], hasMisreported: true };
 }
 
-export function hasMisreported(state: Pick<State, 'takesDown'>, place: string): boolean {
-  return waitsForRehearsal(state, place) && state.takesDown[place]?.[MISREPORTED] !== undefined;
+export function hasMisreported(state: Pick<State, 'suspectFences'>, place: string): boolean {
+  return suspicionOf(state, place)?.hasMisreported === true;
 }
 
 /** Why no fence of that cluster is switched automatically; null: they may be. */
 export function wrongPlugAlarm(state: FenceHistory, view: ClusterView): string | null {
-  for (const place of Object.keys(state.takesDown)) {
+  for (const place of Object.keys(state.suspectFences)) {
     const known = place.startsWith(`${view.cluster}/`) ? suspicionOf(state, place) : null;
     if (known !== null && known.others.length > 0)
       return alarmText(state, [place, ...known.others], known.at);
@@ -58,12 +59,15 @@ export function wrongPlugAlarm(state: FenceHistory, view: ClusterView): string |
 }
 
 /** The other nodes (`cluster/node`) that an operator must confirm as off before this node's confirmation counts. */
-export function nodesToConfirmTogether(state: Pick<State, 'takesDown'>, place: string): readonly string[] {
+export function nodesToConfirmTogether(
+  state: Pick<State, 'suspectFences'>,
+  place: string,
+): readonly string[] {
   return suspicionOf(state, place)?.others ?? [];
 }
 
 /** Whether the node's fences were suspect, and none has since been verified to power off its own node. */
-export function waitsForRehearsal(state: Pick<State, 'takesDown'>, place: string): boolean {
+export function waitsForRehearsal(state: Pick<State, 'suspectFences'>, place: string): boolean {
   return suspicionOf(state, place) !== null;
 }
 
@@ -115,33 +119,14 @@ function recordNodeRecovered(kept: WrongPlugState, place: string): string[] {
   ];
 }
 
-interface Suspicion {
-  /** When the fence was ordered. */
-  readonly at: number;
-  readonly others: readonly string[];
-}
-
-/**
- * Reads the suspicion. It is stored among the fingerprints of verified fences, where an older version preserves it too:
- * as the names of the alarm's other nodes or, after the alarm has ended, as the node's own name.
- */
-function suspicionOf({ takesDown }: Pick<State, 'takesDown'>, place: string): Suspicion | null {
-  const marks = Object.entries(takesDown[place] ?? {}).filter(([key]) => isSuspicionKey(key));
-  const [first] = marks;
-  return first === undefined
-    ? null
-    : { at: first[1], others: marks.flatMap(([key]) => (key === place ? [] : [key])) };
-}
-
-/** Whether the key is a node's name, and not a fingerprint of a fence. */
-export function isSuspicionKey(key: string): boolean {
-  return key.includes('/');
+function suspicionOf({ suspectFences }: Pick<State, 'suspectFences'>, place: string): FenceSuspicion | null {
+  return suspectFences[place] ?? null;
 }
 
 /** Discards the verifications of a node's fences, and marks the fences as suspect. */
-function markSuspect({ takesDown }: WrongPlugState, place: string, at: number, all: readonly string[]): void {
-  const others = all.filter((key) => key !== place);
-  takesDown[place] = Object.fromEntries((others.length === 0 ? [place] : others).map((key) => [key, at]));
+function markSuspect(kept: WrongPlugState, place: string, at: number, all: readonly string[]): void {
+  delete kept.takesDown[place];
+  kept.suspectFences[place] = { at, others: all.filter((key) => key !== place), hasMisreported: false };
 }
 
 type Node = ClusterView['nodes'][number];

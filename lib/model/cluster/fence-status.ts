@@ -14,3 +14,13 @@ export const FenceStatus = z.object({
 });
 
 export type FenceStatus = Immutable<z.infer<typeof FenceStatus>>;
+
+/** Why a node's fences are not trusted until a rehearsal (decide/nodes/wrong-plug.ts). */
+export interface FenceSuspicion {
+  /** When the fence was ordered. */
+  readonly at: number;
+  /** The other nodes (`cluster/node`) that went down with it; empty: that alarm has ended, or there was none. */
+  readonly others: readonly string[];
+  /** A fence reported "off" while the node responded. */
+  readonly hasMisreported: boolean;
+}

@@ -16,20 +16,11 @@ export const AbandonedCopy = Copy.extend({
 });
 export type AbandonedCopy = z.infer<typeof AbandonedCopy>;
 
-/** The newest attempt has a separate field, which earlier releases read. */
 export interface Attempts {
-  attempt: AbandonedCopy | null;
-  earlierAttempts?: AbandonedCopy[] | undefined;
+  /** A guest's abandoned copies, oldest first. */
+  attempts: AbandonedCopy[];
 }
 
-/** All attempts of a guest, oldest first. */
-export function attemptsOf(record: Attempts | undefined): AbandonedCopy[] {
-  return record?.attempt == null ? [] : [...(record.earlierAttempts ?? []), record.attempt];
-}
-
-export function withAttempts<T extends Attempts>(record: T, attempts: readonly AbandonedCopy[]): T {
-  const changed = { ...record, attempt: attempts.at(-1) ?? null };
-  if (attempts.length > 1) return { ...changed, earlierAttempts: attempts.slice(0, -1) };
-  delete changed.earlierAttempts;
-  return changed;
+export function attemptsOf(record: Attempts | undefined): readonly AbandonedCopy[] {
+  return record?.attempts ?? [];
 }

@@ -6,6 +6,7 @@
 import { guestLabel } from '../cluster/guest-kind.ts';
 import type { Copy } from '../decision.ts';
 import type { State } from '../state/state.ts';
+import { getOwn } from '../../util/lists.ts';
 
 /** Why a kept archive is no candidate for a failover. */
 export const KEPT_ARCHIVE_REASON = 'the kept archive of a replaced original, which lacks all later data';
@@ -42,12 +43,7 @@ export function isKeptArchiveOf(
   return notes.includes(markOf(name, cluster));
 }
 
-/** The list is in `told`, which earlier versions that share the state preserve. */
-export function keptArchivesKey(guest: string): string {
-  return `archives ${guest}`;
-}
-
 /** The volids of the guest's kept archives that are still protected, as the state records them. */
-export function recordedArchives({ told }: Pick<State, 'told'>, guest: string): string[] {
-  return told[keptArchivesKey(guest)]?.split('\n') ?? [];
+export function recordedArchives({ keptArchives }: Pick<State, 'keptArchives'>, guest: string): string[] {
+  return getOwn(keptArchives, guest) ?? [];
 }

@@ -6,7 +6,7 @@ import { GuestKind } from '../cluster/guest-kind.ts';
 import * as z from 'zod';
 import { NodeVersion } from '../cluster/node-version.ts';
 import { Replica } from '../cluster/replication.ts';
-import { AbandonedCopy } from '../copies/abandoned-copy.ts';
+import { AbandonedCopy, type Attempts } from '../copies/abandoned-copy.ts';
 import { plainText } from '../../util/text.ts';
 import { Copy, Verdict } from '../decision.ts';
 import { OffSince } from '../cluster/two-node.ts';
@@ -19,6 +19,7 @@ import { StartHistory } from './start-history.ts';
 import { Activity } from './activity.ts';
 import { Streak } from './streak.ts';
 import { PairCheck } from '../cluster/pair.ts';
+import type { FenceSuspicion } from '../cluster/fence-status.ts';
 
 /**
  * A copy that other guests' operations need not read. Its node has reported its tags and its lineage line (null: an original has
@@ -50,7 +51,7 @@ export const PreOutageBackup = z.object({
 });
 export type PreOutageBackup = z.infer<typeof PreOutageBackup>;
 
-export const GuestState = z.object({
+export const StoredGuestState = z.object({
   /** Consecutive unhealthy (healthy) runs, each at least half an interval apart. */
   failures: z.number().int().min(0),
   successes: z.number().int().min(0),
@@ -108,7 +109,6 @@ export const GuestState = z.object({
   savedConfig: z.string().optional(),
   /** When that config was last seen lost; absent: it was not, or the copy has run since. */
   configLostAt: z.number().optional(),
-  /** Copies that operations abandoned and could not delete. Read both fields with `attemptsOf`. */
   attempt: AbandonedCopy.nullable().default(null),
   earlierAttempts: z.array(AbandonedCopy).optional(),
   /** The last check of whether backup and replication jobs cover the current copy. `problem` includes the fix. */
@@ -168,7 +168,9 @@ export const GuestState = z.object({
     })
     .nullable(),
 });
-export type GuestState = z.infer<typeof GuestState>;
+export type StoredGuestState = z.infer<typeof StoredGuestState>;
+
+export type GuestState = Omit<StoredGuestState, 'attempt' | 'earlierAttempts'> & Attempts;
 
 /** The last `stopall` of a node: it was shut down or rebooted, or its guests were stopped in bulk. */
 export const NodeStop = z.object({
@@ -200,7 +202,7 @@ export const Suspension = z.object({
 });
 export type Suspension = z.infer<typeof Suspension>;
 
-export const State = z.object({
+export const StoredState = z.object({
   version: z.literal(1),
   lastRunAt: z.number().nullable(),
   /** The times of the latest runs, oldest first. They show the actual interval. */
@@ -211,7 +213,7 @@ export const State = z.object({
   runners: z.record(z.string(), z.number()).default({}),
   /** Since when the whole view has been inconclusive, and whether that has been reported. */
   inconclusive: z.object({ since: z.number(), told: z.boolean() }).nullable(),
-  containers: z.record(z.string(), GuestState),
+  containers: z.record(z.string(), StoredGuestState),
   /** Each cluster as it was last seen. This is all that is known once it stops responding. */
   clusters: z
     .record(
@@ -294,10 +296,7 @@ export const State = z.object({
       trying: z.object({ container: z.string(), until: z.number() }).optional(),
     }),
   ),
-  /**
-   * By `cluster/node`, then by a fence's fingerprint: when that fence was last seen to take the node down. Also records
-   * other nodes that went down with a fence, and when that fence was triggered (decide/nodes/wrong-plug.ts).
-   */
+  /** By `cluster/node`, then by a fence's fingerprint: when that fence was last seen to take the node down. */
   takesDown: z.record(z.string(), z.record(z.string(), z.number())).default({}),
   /** By `cluster/node`: the last daily check of a pair's node. Without one, the node is not fenced. */
   pairChecks: z.record(z.string(), PairCheck).optional(),
@@ -342,10 +341,7 @@ export const State = z.object({
   unreadableBackups: z
     .record(z.string(), z.object({ at: z.number(), nodes: z.array(z.string()) }))
     .optional(),
-  /**
-   * The last notification about each subject, so that only changes are reported. `kept NAME` duplicates the guest's
-   * `kept`, since older versions that share the state drop that field, but preserve this one.
-   */
+  /** The last notification about each subject, so that only changes are reported. */
   told: z.record(z.string(), z.string()),
   /** When a run last looked for backups that no longer need protection. */
   releasedAt: z.number().optional(),
@@ -390,4 +386,15 @@ export const State = z.object({
     )
     .default({}),
 });
-export type State = z.infer<typeof State>;
+export type StoredState = z.infer<typeof StoredState>;
+
+/** The state as the store returns it. state/legacy.ts stores the additional fields inside the others. */
+export interface State extends Omit<StoredState, 'containers'> {
+  containers: Record<string, GuestState>;
+  /** By guest: the volids of its kept archives that are still protected (model/copies/kept-archive.ts). */
+  keptArchives: Record<string, string[]>;
+  /** By archive: when it became a kept archive. No failover restores it, even after its notes were replaced. */
+  replacedOriginals: Record<string, number>;
+  /** By `cluster/node`. */
+  suspectFences: Record<string, FenceSuspicion>;
+}

@@ -20,7 +20,7 @@ import { groupBy } from '../../util/lists.ts';
 import { listed as inWords } from '../../util/text.ts';
 import { clusterSuffix } from '../../model/fragments.ts';
 import { isUninspected } from '../../decide/backups/choose.ts';
-import { isKeptArchive } from '../../model/copies/kept-archive.ts';
+import { isKeptArchive, KEPT_ARCHIVE_REASON } from '../../model/copies/kept-archive.ts';
 
 /** Makes `Promise.any` continue with the next node. Each node's actual error is recorded separately. */
 const LISTING_FAILED = new Error('no list');
@@ -46,8 +46,7 @@ export interface BackupStorageInput {
   readonly wanted: ReadonlySet<number>;
   /** Chooses the backups whose configs are read next. Called until it returns none that is unread. */
   readonly toInspect: (backups: readonly BackupView[]) => readonly BackupView[];
-  /** Backups that the state knows to be damaged, by archive or volid. */
-  readonly damaged: State['damagedBackups'];
+  readonly state: Pick<State, 'damagedBackups' | 'replacedOriginals'>;
   /** Other storages may have a backup too, so one that hangs is not waited for. */
   readonly hasAlternatives?: boolean | undefined;
   /** The only node to list through; undefined: any that has the storage. */
@@ -92,16 +91,7 @@ export async function readBackupStorage(input: BackupStorageInput): Promise<Back
     const relevant = dated
       .filter((b) => wanted.has(b.vmid))
       .map((b) => (clock === null ? b : { ...b, clock }))
-      .map((b) => ({
-        ...b,
-        // The state lists a kept archive as damaged only to hide it from earlier versions.
-        damaged:
-          parseDamageMark(b.notes) ??
-          (isKeptArchive(b.notes)
-            ? null
-            : (input.damaged[b.volid] ?? input.damaged[archiveOf(b.volid)])?.why) ??
-          null,
-      }));
+      .map((b) => ({ ...b, damaged: parseDamageMark(b.notes) ?? recordedFault(input.state, b) }));
     return {
       backups: await readArchivedConfigs(input, node, await markRunning(input, relevant)),
       node,
@@ -113,6 +103,16 @@ export async function readBackupStorage(input: BackupStorageInput): Promise<Back
     const problem = [messageOf(error), ...others].join('; ');
     return { backups: [], node: null, problem, hungOn };
   }
+}
+
+/** Why the state rules the backup out. A kept archive that still has its notes may be restored by name. */
+function recordedFault(
+  { damagedBackups, replacedOriginals }: BackupStorageInput['state'],
+  { volid, notes }: BackupView,
+): string | null {
+  if (isKeptArchive(notes)) return null;
+  if (archiveOf(volid) in replacedOriginals) return KEPT_ARCHIVE_REASON;
+  return (damagedBackups[volid] ?? damagedBackups[archiveOf(volid)])?.why ?? null;
 }
 
 /** The nodes on which the storage hangs. A listing may take a minute on a storage that works, but it is activated at once. */

@@ -123,7 +123,7 @@ async function withListings(
               ),
             );
           },
-          damaged: state.damagedBackups,
+          state,
           // The other storages are likely to have much older backups, so this one gets its full time.
           hasAlternatives: hasAlternatives && !isFrequentStorage(storage),
           signal,

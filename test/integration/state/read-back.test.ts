@@ -30,7 +30,7 @@ import {
 import { formatOnbootNote, parseOnbootNote } from '../../../lib/model/copies/onboot-note.ts';
 import { EventRecord, Operation } from '../../../lib/model/operation.ts';
 import { formatStandby, parseStandby, STANDBY_TAG, standbyVmids } from '../../../lib/model/copies/standby.ts';
-import { State } from '../../../lib/model/state/state.ts';
+import { StoredState } from '../../../lib/model/state/state.ts';
 import { DRILL_POOL } from '../../../lib/model/cluster/roles.ts';
 import { readList } from '../../scenarios/harness/written.ts';
 
@@ -61,7 +61,7 @@ function* keysOf(given: unknown, at: string): Generator<string> {
 }
 
 test('no key of a journal, the state, an event or a plan is renamed, dropped or given a new word', () => {
-  const schemas = { journal: Operation, state: State, event: EventRecord, plan: Plan };
+  const schemas = { journal: Operation, state: StoredState, event: EventRecord, plan: Plan };
   const now = new Set(
     Object.entries(schemas).flatMap(([name, schema]) => [
       ...keysOf(z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any', reused: 'inline' }), name),

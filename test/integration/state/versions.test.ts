@@ -29,6 +29,7 @@ import { updateWitnessQuery } from '../../../lib/state/witness-queries.ts';
 import { openOutbox } from '../../../lib/tell/notify/outbox.ts';
 import { count } from '../contract/count.ts';
 import { scratch } from './children.ts';
+import { StoredState } from '../../../lib/model/state/state.ts';
 
 const VERSIONS = join('test', 'integration', 'state', 'versions');
 const folders = readdirSync(VERSIONS, { withFileTypes: true }).filter((entry) => entry.isDirectory());
@@ -83,7 +84,10 @@ describe('a state directory of an earlier version', () => {
     test(`${name} can be read and updated`, async () => {
       const dir = copyOf(join(VERSIONS, name));
       const state = openState(dir, deps);
-      assertHolds(state.read(), jsonOf(join(dir, 'state.json')));
+      const written = jsonOf(join(dir, 'state.json'));
+      await state.update(() => undefined);
+      assertHolds(jsonOf(join(dir, 'state.json')), written);
+      assert.deepEqual(jsonOf(join(dir, 'state.json')), StoredState.parse(written));
       const store = openOperations(dir, deps);
       const { operations, problems } = store.list();
       assert.deepEqual(problems, []);

@@ -4,7 +4,7 @@ import { basename, join } from 'node:path';
 import { taskType, type TaskVerb } from '../../../lib/model/cluster/guest-kind.ts';
 import { Operation } from '../../../lib/model/operation.ts';
 import { phaseOf, TRANSITIONS, type Phase } from '../../../lib/model/phase.ts';
-import { State } from '../../../lib/model/state/state.ts';
+import { StoredState } from '../../../lib/model/state/state.ts';
 
 /** Calls that start a task of PVE, with the task's verb. */
 const TASKS: readonly (readonly [RegExp, TaskVerb])[] = [
@@ -33,7 +33,7 @@ export function isJournalled(operations: readonly Operation[], type: string): bo
 /** Whether a runner has asked for confirmation that the other node is off, which the remaining node needs for quorum. */
 export function hasAsked(state: string): boolean {
   const text = readFileSync(join(state, 'state.json'), 'utf8');
-  return Object.values(State.parse(JSON.parse(text)).clusters).some(
+  return Object.values(StoredState.parse(JSON.parse(text)).clusters).some(
     ({ otherOff }) => otherOff?.asked !== undefined,
   );
 }

@@ -51,13 +51,22 @@ export function isolatedContext(context: ActContext, guest: ProtectedGuest): Act
  * Copies the fence verifications from the real state to the rehearsal's state, which is newer in all other respects.
  */
 export async function syncVerifiedFences(own: ActContext, { state }: ActContext): Promise<void> {
-  const { fenced, takesDown } = structuredClone(state.read());
-  await own.state.update((s) => void Object.assign(s, { fenced, takesDown }));
+  const { fenced, takesDown, suspectFences } = structuredClone(state.read());
+  await own.state.update((s) => void Object.assign(s, { fenced, takesDown, suspectFences }));
 }
 
 function nodeStateOnly(from: State, to: State): State {
-  const { clusters, lastSeenOnline, nodeVersions, silent, nodeStops, fenced, takesDown, watchdogs } =
-    structuredClone(from);
+  const {
+    clusters,
+    lastSeenOnline,
+    nodeVersions,
+    silent,
+    nodeStops,
+    fenced,
+    takesDown,
+    suspectFences,
+    watchdogs,
+  } = structuredClone(from);
   if (from.pairChecks !== undefined) to.pairChecks = structuredClone(from.pairChecks);
   return Object.assign(to, {
     clusters,
@@ -67,6 +76,7 @@ function nodeStateOnly(from: State, to: State): State {
     nodeStops,
     fenced,
     takesDown,
+    suspectFences,
     watchdogs,
   });
 }

@@ -54,7 +54,7 @@ export async function predictRehearsalObstacle(
       Object.fromEntries(fence.map((config) => [fenceFingerprint(config), facts.at])),
     ]),
   );
-  const assumedFacts = { ...facts, state: { ...facts.state, takesDown: tried } };
+  const assumedFacts = { ...facts, state: { ...facts.state, takesDown: tried, suspectFences: {} } };
   const found = predictConsequences(inventory, assumedFacts, only).find(({ event }) => event === 'node-dies');
   if (found?.outcome === 'automatic') return null;
   const { stuck = null, decision } = found ?? {};

@@ -79,7 +79,7 @@ class Store {
       wanted: new Set([101]),
       toInspect: (listed) =>
         nextToInspect(listed, { guest: containerOf(), current: copyOf(), macs: [MAC], now: NOW }),
-      damaged: {},
+      state: { damagedBackups: {}, replacedOriginals: {} },
       ...patch,
     });
   }
@@ -138,11 +138,21 @@ test('queries only responding nodes on which the storage is configured and activ
   );
 });
 
+test('rules out a kept archive whose notes were replaced', async () => {
+  const store = new Store();
+  store.listed = [snapshot(10)];
+  const replacedOriginals = { [snapshot(10).volid.replace('nas:', '')]: 0 };
+  const { backups } = await store.read({ state: { damagedBackups: {}, replacedOriginals } });
+  assert.match(backups[0]?.damaged ?? '', /kept archive/);
+});
+
 test('recognizes a damaged backup by notes from any host, and by the state', async () => {
   const store = new Store();
   store.listed = [snapshot(10, { notes: 'ProxWarden: damaged, premature end' }), snapshot(20), snapshot(30)];
   const archive = store.listed[1]?.volid.replace('nas:', '') ?? '';
-  const { backups } = await store.read({ damaged: { [archive]: { at: 0, why: 'wrong crc' } } });
+  const { backups } = await store.read({
+    state: { damagedBackups: { [archive]: { at: 0, why: 'wrong crc' } }, replacedOriginals: {} },
+  });
   assert.deepEqual(
     backups.map((b) => b.damaged),
     ['premature end', 'wrong crc', null],

@@ -18,7 +18,7 @@ const KEPT: Copy = at('pve2/1000101@1', {
 /** The copy waits on pve2; `known`: this state has kept it. */
 function kept(w: World, known = true): World {
   w.copy({ phase: 'restored', kept: 'yes' }, 'stopped', false);
-  return known ? w.record('dns', { attempt: KEPT }) : w;
+  return known ? w.record('dns', { attempts: [KEPT] }) : w;
 }
 
 function starting(w: World, copy: Copy): string {

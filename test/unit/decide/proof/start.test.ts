@@ -150,7 +150,7 @@ test('an abandoned copy that could not be deleted does not block another', () =>
   const w = ready().copy({ epoch: 2, node: 'pve3', phase: 'restored' }, 'stopped', false);
   assert.match(problems(w).join(), /CT 2000101 on pve3 is a newer copy/);
   const attempt = at('pve3/2000101@2', { phase: 'restored', operation: lineOf().operation });
-  assert.deepEqual(problems(w.record('dns', { attempt })), []);
+  assert.deepEqual(problems(w.record('dns', { attempts: [attempt] })), []);
   // The copy's node fails. The copy has had onboot=0 since its restore, so it needs no autostart block.
   w.dies('pve3').reads('pve3', 'off').answers('dns', 'silent');
   assert.deepEqual(problems(w), []);
