@@ -21,7 +21,7 @@ import {
   rethrowUnlessStepFailed,
 } from '../../util/errors.ts';
 import { formatDuration } from '../../util/units.ts';
-import { waitingFor } from '../../util/waits.ts';
+import { pollUntil } from '../../util/poll.ts';
 import { createBackup } from '../backup/vzdump.ts';
 import { buildRestoreCall, usbOverrides } from '../copy/restore/restore-call.ts';
 import { removeTestCopy } from '../copy/remove-test-copy.ts';
@@ -147,14 +147,19 @@ async function verifyArchive(
 ): Promise<StepNote> {
   const { runtime, signal } = context;
   const mayWait = testOn === null && !acceptedLosses.includes(UNVERIFIED);
-  const until = runtime.clock.now() + (mayWait ? SERVER_VERIFICATION_MS : 0);
-  while (isPbsSnapshot(volid) && record.task === null) {
-    const listed = await listBackupsOf(context, original, storageOf(volid));
-    const result = listed.find((backup) => backup.volid === volid)?.verification;
+  if (isPbsSnapshot(volid) && record.task === null) {
+    const result = await pollUntil(runtime.clock, signal, {
+      what: `the verification of ${volid}`,
+      everyMs: POLL_INTERVAL_MS,
+      limitMs: mayWait ? SERVER_VERIFICATION_MS : 0,
+      read: async () => {
+        const listed = await listBackupsOf(context, original, storageOf(volid));
+        return listed.find((backup) => backup.volid === volid)?.verification;
+      },
+      isDone: (state) => state === 'ok' || state === 'failed',
+    });
     if (result === 'ok') return 'the backup server has verified the archive';
     if (result === 'failed') throw new FailedError('it has failed its verification on the backup server');
-    if (runtime.clock.now() >= until) break;
-    await waitingFor(`the verification of ${volid}`, runtime.clock.sleep(POLL_INTERVAL_MS, signal));
   }
   if (testOn !== null) return restoreForTest(context, record, { original, volid, ...testOn });
   if (!mayWait) return { note: 'no node has free space for a test restore', result: 'skipped' };

@@ -9,6 +9,7 @@ import type { PveApi } from '../../pve/api.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { runShellCommand, shellOf } from '../operation/shell.ts';
 import type { OperationContext } from '../operation/steps.ts';
+import { pollUntil } from '../../util/poll.ts';
 
 /** On real clusters this takes one second. */
 const WRITABLE_WITHIN_MS = 30_000;
@@ -80,17 +81,20 @@ export async function waitForQuorum(
   api: PveApi,
   node: string,
 ): Promise<void> {
-  const until = runtime.clock.now() + WRITABLE_WITHIN_MS;
-  for (;;) {
-    const views = await Promise.all(api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal })));
-    if (views.some((view) => view.ok && view.quorate && view.node === node)) return;
-    if (runtime.clock.now() >= until)
-      throw new FailedError(
-        `${node} has no quorum ${WRITABLE_WITHIN_MS / 1000} s after \`pvecm expected 1\``,
-        {
-          hint: `run \`pvecm status\` on ${node} to find the cause`,
-        },
+  const hasQuorum = await pollUntil(runtime.clock, signal, {
+    what: `${node} to get quorum`,
+    everyMs: POLL_MS,
+    limitMs: WRITABLE_WITHIN_MS,
+    read: async () => {
+      const views = await Promise.all(
+        api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal })),
       );
-    await runtime.clock.sleep(POLL_MS, signal);
-  }
+      return views.some((view) => view.ok && view.quorate && view.node === node);
+    },
+    isDone: Boolean,
+  });
+  if (!hasQuorum)
+    throw new FailedError(`${node} has no quorum ${WRITABLE_WITHIN_MS / 1000} s after \`pvecm expected 1\``, {
+      hint: `run \`pvecm status\` on ${node} to find the cause`,
+    });
 }

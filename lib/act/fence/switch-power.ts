@@ -2,6 +2,7 @@
 import { messageOf } from '../../util/errors.ts';
 import type { FenceDriver, PowerRead } from '../../fence/switch.ts';
 import type { ActContext } from '../operation/context.ts';
+import { pollUntil } from '../../util/poll.ts';
 
 /** Allows for a plug's relay, or a BMC that delays the command. */
 const SWITCHED_WITHIN_MS = 30_000;
@@ -28,11 +29,12 @@ export async function switchPower(
   }
   // If the response was lost, the command may have run, so read the status once. After an accepted command, a slow
   // device gets the full timeout.
-  const until = clock.now() + (trouble === null ? withinMs : 0);
-  let read = await driver.status(signal);
-  while (!isDone(read.power) && clock.now() < until) {
-    await clock.sleep(POLL_MS, signal);
-    read = await driver.status(signal);
-  }
+  const read = await pollUntil(clock, signal, {
+    what: 'the fence device to switch',
+    everyMs: POLL_MS,
+    limitMs: trouble === null ? withinMs : 0,
+    read: () => driver.status(signal),
+    isDone: ({ power }) => isDone(power),
+  });
   return { trouble, read };
 }

@@ -27,6 +27,7 @@ import { homeOf } from '../../decide/copies/home.ts';
 import type { OldCopy } from '../../model/events.ts';
 import { runsWithoutConfig } from '../../decide/copies/outdated-view.ts';
 import { notedAs, type StepNote } from '../../model/step-note.ts';
+import { pollUntil } from '../../util/poll.ts';
 
 const POLL_INTERVAL_MS = 1_000;
 const STARTING_MS = 30_000;
@@ -206,12 +207,13 @@ async function stopReturned(
 ): Promise<StepNote> {
   const { runtime, signal } = context;
   const api = await quorateApi(context, old.cluster);
-  const until = runtime.clock.now() + STARTING_MS;
-  for (;;) {
-    const { starting } = await api.guestDetail(old.node, old.vmid, { signal });
-    if (starting === undefined || runtime.clock.now() >= until) break;
-    await runtime.clock.sleep(POLL_INTERVAL_MS, signal);
-  }
+  await pollUntil(runtime.clock, signal, {
+    what: `the start of ${guestLabel(old)} to end`,
+    everyMs: POLL_INTERVAL_MS,
+    limitMs: STARTING_MS,
+    read: () => api.guestDetail(old.node, old.vmid, { signal }),
+    isDone: ({ starting }) => starting === undefined,
+  });
   if (running !== null && record.task === null) await assertStillRunning(context, running);
   const stopped = await stopSource(context, record, { from: old, hard: true });
   return record.task === null ? { note: notedAs(stopped).note, result: 'skipped' } : stopped;

@@ -13,7 +13,7 @@ import { openOperations } from '../../state/operations.ts';
 import { openState } from '../../state/store.ts';
 import { runningOperationLine, describeRunningOperations } from '../../tell/views/brakes.ts';
 import { toJson } from '../../tell/formats/json.ts';
-import { beginWait } from '../../util/waits.ts';
+import { pollUntil } from '../../util/poll.ts';
 import { warnThatStateIsLocal } from '../instances.ts';
 
 const POLL_MS = 1000;
@@ -54,9 +54,13 @@ export async function runPause(args: PauseArgs, invocation: Invocation): Promise
   await warnThatStateIsLocal(args, invocation);
   if (JSON.stringify(before) !== JSON.stringify(paused))
     await announce([{ container: null, text }], store.local, args, invocation);
-  const over = beginWait('running operations to finish');
-  while (args.wait && describeRunningOperations(operations.running()).length > 0)
-    await runtime.clock.sleep(POLL_MS, signal);
-  over();
+  if (args.wait)
+    await pollUntil(runtime.clock, signal, {
+      what: 'running operations to finish',
+      everyMs: POLL_MS,
+      limitMs: Infinity,
+      read: () => describeRunningOperations(operations.running()),
+      isDone: (running) => running.length === 0,
+    });
   return EXIT.ok;
 }

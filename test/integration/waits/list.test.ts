@@ -18,7 +18,7 @@ const WAITING: readonly RegExp[] = [
   /from 'node:child_process'|import\('zx/,
   /import\('nodemailer'\)/,
   /from 'node:readline/,
-  /\.sleep\(|setTimeout\(|Atomics\.wait/,
+  /\.sleep\(|pollUntil\(|setTimeout\(|Atomics\.wait/,
   /\b(readFileSync|readSync|readFile|readRegularFile|readRegularText)\(/,
 ];
 
@@ -169,6 +169,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'scripts/ci/job.ts': regular,
   'scripts/ci/forge.ts': deadline('30 s for each request', 'integration/ci/workflows.test.ts'),
   'lib/features/doctor/cli/trial-week.ts': regular,
+  'lib/util/poll.ts': poll('the caller’s', 'unit/poll.test.ts'),
   'lib/util/clock.ts': {
     limit: 'is the limit',
     stop: 'rejects with its reason',

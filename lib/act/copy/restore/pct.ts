@@ -11,6 +11,7 @@ import type { RestoreRequest } from '../../../pve/requests.ts';
 import { plainText } from '../../../util/text.ts';
 import type { OperationContext } from '../../operation/steps.ts';
 import { resolveNodeAddress, shellOf } from '../../operation/shell.ts';
+import { pollUntil } from '../../../util/poll.ts';
 
 /** The user to whom a root shell's tasks belong. */
 export const ROOT_USER = 'root@pam';
@@ -79,16 +80,17 @@ export async function restoreByPct(
       hint: result.hint,
     });
   const refused = result.kind === 'ended' && result.exitCode !== 0;
-  const until = runtime.clock.now() + (refused ? 0 : TASK_LISTED_WITHIN_MS);
-  for (;;) {
-    const listed = await api.tasks(node, { vmid, since: 0, type: 'vzrestore' }, { signal });
-    const [mine] = listed
-      .filter((task) => task.user === ROOT_USER && !before.includes(task.upid))
-      .toSorted((a, b) => a.startedAt - b.startedAt);
-    if (mine !== undefined) return mine.upid;
-    if (runtime.clock.now() >= until) break;
-    await runtime.clock.sleep(POLL_INTERVAL_MS, signal);
-  }
+  const [mine] = await pollUntil(runtime.clock, signal, {
+    what: `${node} to list the restore`,
+    everyMs: POLL_INTERVAL_MS,
+    limitMs: refused ? 0 : TASK_LISTED_WITHIN_MS,
+    read: async () =>
+      (await api.tasks(node, { vmid, since: 0, type: 'vzrestore' }, { signal }))
+        .filter((task) => task.user === ROOT_USER && !before.includes(task.upid))
+        .toSorted((a, b) => a.startedAt - b.startedAt),
+    isDone: (tasks) => tasks.length > 0,
+  });
+  if (mine !== undefined) return mine.upid;
   if (refused)
     throw new PveError(
       `pct restore of ${guestLabel(request)} on ${node}: ${pctErrorText(result.output, result.exitCode)}`,

@@ -10,6 +10,7 @@ import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import type { ProbeSpec } from '../../../model/inventory/probe.ts';
 import { isAgentUnresponsive, type AgentExecResult, type GuestAgent } from '../../../pve/resources/agent.ts';
 import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
+import { pollUntil } from '../../../util/poll.ts';
 
 /** The message when the copy's system is not up, or has no running agent. */
 export const AGENT_NOT_RESPONDING = 'its guest agent does not respond';
@@ -68,11 +69,12 @@ async function run(
   const { node, vmid } = copy;
   const pid = await agent.run(node, vmid, command, { signal });
   if (pid === null) return null;
-  const begun = clock.now();
-  for (;;) {
-    const ended = await agent.execStatus(node, vmid, pid, { signal });
-    if (ended !== null) return ended;
-    if (clock.now() - begun > PROGRAM_TIMEOUT_MS) return { exitCode: -1, stdout: '', stderr: 'no response' };
-    await clock.sleep(POLL_INTERVAL_MS, signal);
-  }
+  const ended = await pollUntil(clock, signal, {
+    what: 'a check in the guest to end',
+    everyMs: POLL_INTERVAL_MS,
+    limitMs: PROGRAM_TIMEOUT_MS,
+    read: () => agent.execStatus(node, vmid, pid, { signal }),
+    isDone: (result) => result !== null,
+  });
+  return ended ?? { exitCode: -1, stdout: '', stderr: 'no response' };
 }

@@ -23,6 +23,7 @@ import { rehearsalDataOf } from '../../../act/operation/journals.ts';
 import { pollRehearsalGuest } from './isolated-failover.ts';
 import type { RehearsalPlan } from './plan.ts';
 import { endRehearsalMaintenance, whyTeardownWaits } from './teardown.ts';
+import { pollUntil } from '../../../util/poll.ts';
 
 /** How long the node may be without power. After that its guests are failed over as for any failed node. */
 export const MAX_POWER_OFF_MS = 30 * 60_000;
@@ -119,19 +120,20 @@ async function waitUntilDisarmed(
     const why = await disarmWatchdog(context, { cluster, node });
     if (why !== null) reasons.set(node, why);
   }
-  const until = clock.now() + ARMED_MS;
-  for (;;) {
-    const armed = (await armedNodes(context, cluster)).filter((node) => nodes.includes(node));
-    if (armed.length === 0) return `the HA watchdog of ${listed(nodes)} is disarmed`;
-    if (clock.now() >= until)
-      throw new BlockedError(
-        `the HA watchdog of ${listed(armed)} is still armed after ${formatDuration(ARMED_MS)} and would trigger a reset (${listed([...reasons.values()])})`,
-        {
-          hint: 'run `ha-manager status` on a node to find the HA-managed guest, and `proxwarden doctor` for the fix',
-        },
-      );
-    await clock.sleep(POLL_INTERVAL_MS, context.signal);
-  }
+  const armed = await pollUntil(clock, context.signal, {
+    what: 'the HA watchdog to be disarmed',
+    everyMs: POLL_INTERVAL_MS,
+    limitMs: ARMED_MS,
+    read: async () => (await armedNodes(context, cluster)).filter((node) => nodes.includes(node)),
+    isDone: (left) => left.length === 0,
+  });
+  if (armed.length === 0) return `the HA watchdog of ${listed(nodes)} is disarmed`;
+  throw new BlockedError(
+    `the HA watchdog of ${listed(armed)} is still armed after ${formatDuration(ARMED_MS)} and would trigger a reset (${listed([...reasons.values()])})`,
+    {
+      hint: 'run `ha-manager status` on a node to find the HA-managed guest, and `proxwarden doctor` for the fix',
+    },
+  );
 }
 
 /** The final check before the power is cut. Throws BlockedError. */
@@ -139,24 +141,28 @@ export async function assertReadyForPowerCut(context: OperationContext, own: num
   const { op, runtime, signal } = context;
   const { clock } = runtime;
   const { cluster, node } = rehearsalDataOf(op);
-  const until = clock.now() + LISTED_WITHIN_MS;
-  for (;;) {
+  const activeGuests = async () => {
     const api = await quorateApi(context, cluster);
     const [{ guests }, live] = await Promise.all([api.resources({ signal }), api.netstat(node, { signal })]);
-    const others = guests.filter(
+    return guests.filter(
       (guest) =>
         guest.node === node &&
         guest.vmid !== own &&
         // A guest that is being restored or backed up would stay locked when its node loses its power.
         (guest.status === 'running' || guest.lock !== null || live.includes(guest.vmid)),
     );
-    if (others.length === 0) return `only the test guest is running on ${node}`;
-    if (clock.now() >= until)
-      throw new BlockedError(
-        `refusing to power off ${node}: ${listed(others.map((guest) => `${labelWithName(guest)} ${guest.lock === null ? 'is still running' : `is locked (${guest.lock})`}`))}`,
-      );
-    await clock.sleep(POLL_INTERVAL_MS, signal);
-  }
+  };
+  const others = await pollUntil(clock, signal, {
+    what: `the guests of ${node} to stop`,
+    everyMs: POLL_INTERVAL_MS,
+    limitMs: LISTED_WITHIN_MS,
+    read: activeGuests,
+    isDone: (left) => left.length === 0,
+  });
+  if (others.length === 0) return `only the test guest is running on ${node}`;
+  throw new BlockedError(
+    `refusing to power off ${node}: ${listed(others.map((guest) => `${labelWithName(guest)} ${guest.lock === null ? 'is still running' : `is locked (${guest.lock})`}`))}`,
+  );
 }
 
 /** Cuts the power. Throws FailedError if the node stays online, after switching the fence device on again. */

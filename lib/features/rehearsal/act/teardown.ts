@@ -39,6 +39,7 @@ import { restartGuests, stoppedAmong, type RestartResult } from './guests.ts';
 import { rehearsalDataOf, rehearsalJournals } from '../../../act/operation/journals.ts';
 import type { StepNote } from '../../../model/step-note.ts';
 import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
+import { pollUntil } from '../../../util/poll.ts';
 
 /** For this long after a boot, a node is still autostarting its guests in their order. */
 const AUTOSTART_WINDOW_S = 90;
@@ -102,13 +103,13 @@ export async function tearDownRehearsal(
   const { cluster, guests, down } = rehearsalDataOf(op);
   return withHeartbeat(context, async () => {
     await endInterruptedTasks(context);
-    const deadline = clock.now() + patienceMs;
-    let restarted = await restartGuests(context, guestsOn(guests, down));
-    while (restarted.late.length > 0 && clock.now() < deadline) {
-      await clock.sleep(POLL_INTERVAL_MS, signal);
-      restarted = await restartGuests(context, guestsOn(guests, down));
-    }
-    const { problems, late } = restarted;
+    const { problems, late } = await pollUntil(clock, signal, {
+      what: 'guests to finish their shutdown',
+      everyMs: POLL_INTERVAL_MS,
+      limitMs: patienceMs,
+      read: () => restartGuests(context, guestsOn(guests, down)),
+      isDone: (restarted) => restarted.late.length === 0,
+    });
     await endRehearsalMaintenance(context, late);
     const left: string[] = [];
     // In a pair, the copy is on the other node.

@@ -3,11 +3,11 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { parseEnv } from 'node:util';
 import type { Clock } from '../../../util/clock.ts';
 import { errnoOf } from '../../../util/errors.ts';
-import { waitingFor } from '../../../util/waits.ts';
 import { ENVIRONMENT_FILE } from '../../../system/service-paths.ts';
+import { pollUntil } from '../../../util/poll.ts';
 
 /** A run starts up to 10 s after the full minute, and lasts 55 s. */
-const LIMIT_S = 90;
+const LIMIT_MS = 90_000;
 
 /** The variables that systemd gives the service, such as the token for `env:NAME`. */
 export function serviceEnvironment(): Readonly<Record<string, string | undefined>> {
@@ -15,12 +15,14 @@ export function serviceEnvironment(): Readonly<Record<string, string | undefined
 }
 
 /** Waits until no run uses this state directory, since cron has no command that stops one. false: one still does. */
-export async function awaitLastRun(state: string, clock: Clock, signal: AbortSignal): Promise<boolean> {
-  for (let waited = 0; waited < LIMIT_S; waited += 1) {
-    if (!isRunning(state)) return true;
-    await waitingFor('the last run of the service to end', clock.sleep(1000, signal));
-  }
-  return false;
+export function awaitLastRun(state: string, clock: Clock, signal: AbortSignal): Promise<boolean> {
+  return pollUntil(clock, signal, {
+    what: 'the last run of the service to end',
+    everyMs: 1000,
+    limitMs: LIMIT_MS,
+    read: () => !isRunning(state),
+    isDone: Boolean,
+  });
 }
 
 /** Finds the shell that runs the line of the cron file. */
