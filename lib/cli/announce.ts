@@ -5,7 +5,7 @@ import { messageOf, rethrowUnlessExpected } from '../util/errors.ts';
 import type { Invocation } from './command.ts';
 import type { CommonArgs } from './directories.ts';
 import { recordEvents } from './event-log.ts';
-import { openSession } from './session.ts';
+import { withSession } from './session.ts';
 import { printWarnings } from './terminal/print.ts';
 import { memberName, ownNode } from '../model/inventory/mutual.ts';
 
@@ -36,18 +36,14 @@ export async function announce(
   );
   try {
     // With `steps`, an invalid inventory is not reported again.
-    const session = await openSession(args, invocation, {
-      lenient: true,
-      despiteBroken: true,
-      quiet: true,
-      steps: true,
+    const options = { lenient: true, despiteBroken: true, quiet: true, steps: true };
+    await withSession(args, invocation, options, (session) => {
+      const own = ownNode(session.inventory);
+      const scope = own === null ? '' : ` (only on ${memberName(session.inventory, own.cluster)})`;
+      session.notifier.add(
+        events.flatMap((event) => noticeOf({ ...event, text: event.text + scope }, at) ?? []),
+      );
     });
-    const own = ownNode(session.inventory);
-    const scope = own === null ? '' : ` (only on ${memberName(session.inventory, own.cluster)})`;
-    session.notifier.add(
-      events.flatMap((event) => noticeOf({ ...event, text: event.text + scope }, at) ?? []),
-    );
-    await session.close();
   } catch (error) {
     rethrowUnlessExpected(error, signal);
     // A pause works without an inventory, and then there is nobody to notify.

@@ -126,22 +126,37 @@ export interface Session extends ActContext {
   close(): Promise<void>;
 }
 
-/**
- * Opens a session for commands that access clusters. Throws InputError for an invalid inventory or an unreadable token.
- * - `lenient`: opens the session even without any token; every cluster then rejects its requests.
- * - `despiteBroken`: uses the last valid inventory while the files are invalid.
- * - `quiet`: omits the inventory's warnings, which are the same in every run.
- */
+interface SessionOptions {
+  readonly steps?: boolean;
+  /** Opens the session even without any token; every cluster then rejects its requests. */
+  readonly lenient?: boolean;
+  /** Uses the last valid inventory while the files are invalid. */
+  readonly despiteBroken?: boolean;
+  /** Omits the inventory's warnings, which are the same in every run. */
+  readonly quiet?: boolean;
+  readonly requestedBy?: ActContext['requestedBy'];
+}
+
+/** Runs `work` in a session. Its notifications are sent and its connections closed, however the work ends. */
+export async function withSession<T>(
+  args: CommonArgs,
+  invocation: Invocation,
+  options: SessionOptions,
+  work: (session: Session) => T | Promise<T>,
+): Promise<T> {
+  const session = await openSession(args, invocation, options);
+  try {
+    return await work(session);
+  } finally {
+    await session.close();
+  }
+}
+
+/** Opens a session for commands that access clusters. Throws InputError for an invalid inventory or an unreadable token. */
 export async function openSession(
   args: CommonArgs,
   invocation: Invocation,
-  options: {
-    steps?: boolean;
-    lenient?: boolean;
-    despiteBroken?: boolean;
-    quiet?: boolean;
-    requestedBy?: ActContext['requestedBy'];
-  } = {},
+  options: SessionOptions = {},
 ): Promise<Session> {
   const { io, signal } = invocation;
   const { saveCache, broken, opened, ...loaded } =

@@ -4,7 +4,7 @@ import type { Invocation } from '../command.ts';
 import { printOut } from '../terminal/print.ts';
 import { resolveNode } from '../../act/fence/confirm.ts';
 import { stateDir, type CommonArgs } from '../directories.ts';
-import { requireGuest, openInventoryOrFallback, openSession } from '../session.ts';
+import { requireGuest, openInventoryOrFallback, withSession } from '../session.ts';
 import { resetCounts } from '../../decide/suspensions.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import type { Copy } from '../../model/decision.ts';
@@ -29,12 +29,10 @@ export async function runAck(args: AckArgs, invocation: Invocation): Promise<Exi
   if (args.fenced !== undefined) {
     if (args.name !== undefined || args.forgetCopy)
       throw new InputError('--fenced NODE cannot be combined with a guest name or --forget-copy');
-    const session = await openSession(args, invocation, { lenient: true, despiteBroken: true });
-    try {
-      return await confirm(session, resolveNode(session.inventory, args.fenced), args);
-    } finally {
-      await session.close();
-    }
+    const { fenced } = args;
+    return withSession(args, invocation, { lenient: true, despiteBroken: true }, (session) =>
+      confirm(session, resolveNode(session.inventory, fenced), args),
+    );
   }
   if (args.name === undefined)
     throw new InputError('missing guest name; run `proxwarden ack NAME` or `proxwarden ack --fenced NODE`');

@@ -7,7 +7,7 @@ import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
 import { plainText } from '../../util/text.ts';
 import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';
-import { openSession, requireGuest } from '../session.ts';
+import { withSession, requireGuest } from '../session.ts';
 import { printOut } from '../terminal/print.ts';
 
 interface AdoptArgs extends CommonArgs {
@@ -20,8 +20,7 @@ interface AdoptArgs extends CommonArgs {
 export async function runAdopt(args: AdoptArgs, invocation: Invocation): Promise<ExitCode> {
   if (!/^[1-9]\d{2,8}$/.test(args.vmid))
     throw new InputError(`${plainText(args.vmid)} is not a vmid`, { hint: 'use a number such as 101' });
-  const session = await openSession(args, invocation);
-  try {
+  return withSession(args, invocation, {}, async (session) => {
     const guest = requireGuest(session.inventory, args.name);
     const at = { cluster: args.cluster ?? guest.cluster, vmid: Number(args.vmid) };
     const adoption = await adoptGuest(session, guest, at, args);
@@ -29,9 +28,7 @@ export async function runAdopt(args: AdoptArgs, invocation: Invocation): Promise
     if (args.json) invocation.io.out(toJson(adoption));
     else printOut(invocation.io, adoptionLines(guest, adoption, args.dryRun).join('\n'));
     return args.dryRun ? EXIT.unhealthy : EXIT.ok;
-  } finally {
-    await session.close();
-  }
+  });
 }
 
 function adoptionLines({ name, cluster }: ProtectedGuest, adoption: Adoption, dryRun: boolean): string[] {

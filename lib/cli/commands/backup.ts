@@ -6,7 +6,7 @@ import { setProtection } from '../../act/operation/read-back.ts';
 import { planPrune, pruneNow } from '../../act/backup/prune.ts';
 import type { Invocation } from '../command.ts';
 import { printOut, printOutcome } from '../terminal/print.ts';
-import { requireGuest, openSession, type Session } from '../session.ts';
+import { requireGuest, withSession, type Session } from '../session.ts';
 import { chooseBackup } from '../../decide/backups/choose.ts';
 import { EXIT, FailedError, InputError, type ExitCode } from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -40,18 +40,17 @@ export async function runBackup(args: BackupArgs, invocation: Invocation): Promi
   const isAction = ACTIONS.includes(args.action);
   const action = isAction ? args.action : 'create';
   const names = isAction ? args.names : [args.action, ...args.names];
-  const session = await openSession(args, invocation, { steps: true });
-  try {
+  return withSession(args, invocation, { steps: true }, async (session) => {
     const guests =
       names.length === 0
         ? Object.values(session.inventory.guests).filter((c) => c.mode !== 'off')
         : names.map((n) => requireGuest(session.inventory, n));
     if (args.all && action !== 'prune' && action !== 'list')
       throw new InputError('--all applies only to `backup list` and `backup prune`');
-    if (action === 'list') return await list(session, guests, args.all);
+    if (action === 'list') return list(session, guests, args.all);
     const own = (): ProtectedGuest[] => (names.length === 0 ? guestsOfThisInstance(session, guests) : guests);
-    if (action === 'prune') return await prune(session, names.length > 0, own(), args);
-    if (action === 'create') return await create(session, own(), args.dryRun);
+    if (action === 'prune') return prune(session, names.length > 0, own(), args);
+    if (action === 'create') return create(session, own(), args.dryRun);
     const [guest] = guests;
     if (guest === undefined || guests.length !== 1 || args.volid === undefined)
       throw new InputError(
@@ -72,9 +71,7 @@ export async function runBackup(args: BackupArgs, invocation: Invocation): Promi
       args.dryRun ? `would ${action} ${args.volid}` : `${args.volid} is now ${action}ed`,
     );
     return EXIT.ok;
-  } finally {
-    await session.close();
-  }
+  });
 }
 
 async function create(session: Session, guests: readonly ProtectedGuest[], dryRun: boolean) {

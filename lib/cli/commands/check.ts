@@ -5,7 +5,7 @@ import { guestsInErrorState, verdictExitCode } from '../../act/exit-code.ts';
 import { endpointProblems, viewProblems } from '../../decide/view-problems.ts';
 import type { Invocation } from '../command.ts';
 import { printWarnings } from '../terminal/print.ts';
-import { selectGuests, openSession } from '../session.ts';
+import { selectGuests, withSession } from '../session.ts';
 import { decide } from '../../decide/decide.ts';
 import { observe } from '../../observe/observe.ts';
 import { addPartialObservation, writeObservation } from '../../state/observation.ts';
@@ -23,8 +23,7 @@ interface CheckArgs extends CommonArgs {
 }
 
 export async function runCheck(args: CheckArgs, invocation: Invocation): Promise<ExitCode> {
-  const session = await openSession(args, invocation);
-  try {
+  return withSession(args, invocation, {}, async (session) => {
     const { inventory, state, apis, runtime, signal } = session;
     const only = selectGuests(inventory, args.names, args.cluster);
     const observation = await observe({ inventory, state: state.read(), apis, runtime, signal, only });
@@ -75,7 +74,5 @@ export async function runCheck(args: CheckArgs, invocation: Invocation): Promise
     const code =
       verdicts === EXIT.ok && guestsInErrorState(folded, decisions).length > 0 ? EXIT.blocked : verdicts;
     return code === EXIT.ok && problems.length > 0 ? EXIT.inconclusive : code;
-  } finally {
-    await session.close();
-  }
+  });
 }

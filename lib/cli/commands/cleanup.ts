@@ -5,7 +5,7 @@ import { prompterFor } from '../terminal/prompt.ts';
 import type { Invocation } from '../command.ts';
 import { refuseBusy } from '../../act/operation/running.ts';
 import { printFailure, printOut, toCommandFailure } from '../terminal/print.ts';
-import { requireGuest, openSession, type Session } from '../session.ts';
+import { requireGuest, withSession, type Session } from '../session.ts';
 import { cleanupPlan, removableEntries } from '../../decide/leftovers/cleanup.ts';
 import {
   BlockedError,
@@ -55,8 +55,7 @@ export async function runCleanup(args: CleanupArgs, invocation: Invocation): Pro
     throw new UsageError('missing argument; usage: proxwarden cleanup NAME…, or --node NODE');
   if (names.length > 0 && args.node !== undefined)
     throw new UsageError('--node cannot be combined with guest names');
-  const session = await openSession(args, invocation, { steps: true });
-  try {
+  return withSession(args, invocation, { steps: true }, async (session) => {
     const named = names.map((name) => ({ guest: requireGuest(session.inventory, name) }));
     const expected = confirmationOf(names, args.node);
     const { yes } = args;
@@ -99,9 +98,7 @@ export async function runCleanup(args: CleanupArgs, invocation: Invocation): Pro
     for (const error of errors) printFailure(io, toCommandFailure(error));
     if (last !== undefined) throw last;
     return args.dryRun && due.length > 0 ? EXIT.unhealthy : EXIT.ok;
-  } finally {
-    await session.close();
-  }
+  });
 }
 
 /** The old copies on a node. After a failback, those of the node's own guests are elsewhere, and are included. */

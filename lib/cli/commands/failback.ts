@@ -6,7 +6,7 @@ import { isActionable, moveGuest } from '../move/move.ts';
 import { moveSeveral } from '../move/move-several.ts';
 import { refuseBusy } from '../../act/operation/running.ts';
 import { UsageError } from '../arguments/usage-errors.ts';
-import { requireGuest, openSession, type Session } from '../session.ts';
+import { requireGuest, withSession, type Session } from '../session.ts';
 import { prompterFor, type Prompter } from '../terminal/prompt.ts';
 import { resolveNodeKey } from '../../decide/begin-suspension.ts';
 import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
@@ -46,19 +46,18 @@ export async function runFailback(args: FailbackArgs, invocation: Invocation): P
   const asker = isInteractive ? prompterFor(invocation) : null;
   const consentOf = consentFrom(args, asker !== null);
   const requestedBy = requesterOf(args, invocation.runtime.env);
-  const session = await openSession(args, invocation, { steps: true, requestedBy });
-  try {
+  return withSession(args, invocation, { steps: true, requestedBy }, async (session) => {
     if (args.plan !== undefined)
-      return await executePlan(session, { ...args, names, plan: args.plan, command: 'failback' });
+      return executePlan(session, { ...args, names, plan: args.plan, command: 'failback' });
     if (name === undefined || second !== undefined)
-      return await several(session, { ...args, names }, consentOf, asker);
+      return several(session, { ...args, names }, consentOf, asker);
     const guest = requireGuest(session.inventory, name);
     if (ownBackupOf(session, name) === undefined) refuseBusy(session, guest);
     const { decision, home, current } = await decideFailback(session, guest, consentOf);
     if (decision !== null) {
       await confirm(session, [decision], args.dryRun ? null : asker);
       const plan = args.dryRun ? saveFailbackPlan(session, [decision], consentOf) : null;
-      return await moveGuest(session, { guest, decision, plan }, { ...args, yes: true });
+      return moveGuest(session, { guest, decision, plan }, { ...args, yes: true });
     }
     await session.reporter.end();
     printOut(
@@ -68,9 +67,7 @@ export async function runFailback(args: FailbackArgs, invocation: Invocation): P
         : `${guest.name} is already on its home node ${home.node}`,
     );
     return EXIT.ok;
-  } finally {
-    await session.close();
-  }
+  });
 }
 
 /** A flag comes first, then the inventory. Without either, only the answer to a prompt is consent. */

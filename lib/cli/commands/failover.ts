@@ -9,7 +9,7 @@ import { printOut } from '../terminal/print.ts';
 import { UsageError } from '../arguments/usage-errors.ts';
 import { refuseBusy } from '../../act/operation/running.ts';
 import { takeOverWhenFree } from '../run/handover.ts';
-import { requireGuest, openSession, type Session } from '../session.ts';
+import { requireGuest, withSession, type Session } from '../session.ts';
 import type { FailoverRequest } from '../../model/decision.ts';
 import { parseTarget } from '../../decide/copies/clusters-and-vmids.ts';
 import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
@@ -53,21 +53,21 @@ export async function runFailover(args: FailoverArgs, invocation: Invocation): P
   const singleGuestFlag = FOR_ONE.find((flag) => args[flag] !== undefined);
   if (second !== undefined && singleGuestFlag !== undefined)
     throw new InputError(`--${singleGuestFlag} applies to a single guest, but you named ${listed(names)}`);
-  const session = await openSession(args, invocation, {
+  const options = {
     steps: true,
     requestedBy: requesterOf(args, invocation.runtime.env),
     // A run that uses the last valid inventory has handed this operation over.
     despiteBroken: args.resume !== undefined,
-  });
-  try {
+  };
+  return withSession(args, invocation, options, async (session) => {
     const confirmOff =
       args.confirmOff === undefined
         ? null
         : resolveNodeKey(session.inventory, session.state.read(), args.confirmOff);
     const confirming = { ...args, confirmOff };
     if (args.plan !== undefined)
-      return await executePlan(session, { ...confirming, names, plan: args.plan, command: 'failover' });
-    if (name === undefined || second !== undefined) return await several(session, names, confirming);
+      return executePlan(session, { ...confirming, names, plan: args.plan, command: 'failover' });
+    if (name === undefined || second !== undefined) return several(session, names, confirming);
     const guest = requireGuest(session.inventory, name);
     if (args.resume !== undefined) {
       const op = session.operations.load(args.resume);
@@ -75,7 +75,7 @@ export async function runFailover(args: FailoverArgs, invocation: Invocation): P
         throw new InputError(`${op.id} is an operation of ${op.container}, not of ${guest.name}`);
       if (op.status !== 'running') throw new InputError(`${op.id} has already ended (${op.status})`);
       await takeOverWhenFree(session, op);
-      return await finishAndPrint(session, op, args.json);
+      return finishAndPrint(session, op, args.json);
     }
     if (args.planned !== true || ownBackupOf(session, name) === undefined) refuseBusy(session, guest);
     const request = requestOf(args, guest);
@@ -87,10 +87,8 @@ export async function runFailover(args: FailoverArgs, invocation: Invocation): P
     ]);
     if (decision === undefined) throw new Error('bug: a request has no decision');
     const plan = args.dryRun ? saveDryRunPlan(session, [decision], [request], { confirms }) : null;
-    return await moveGuest(session, { guest, decision, plan }, args);
-  } finally {
-    await session.close();
-  }
+    return moveGuest(session, { guest, decision, plan }, args);
+  });
 }
 
 /** Flags that apply only to a single guest. */

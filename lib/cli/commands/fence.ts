@@ -6,7 +6,7 @@ import { planBootWatch, watchBoot } from '../../act/run/watch-boot.ts';
 import type { Invocation } from '../command.ts';
 import { printOut } from '../terminal/print.ts';
 import { operatorName } from '../user-name.ts';
-import { openSession, type Session } from '../session.ts';
+import { withSession, type Session } from '../session.ts';
 import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { table } from '../../tell/formats/tables.ts';
@@ -24,13 +24,13 @@ interface FenceArgs extends CommonArgs {
 }
 
 export async function runFence(args: FenceArgs, invocation: Invocation): Promise<ExitCode> {
-  const session = await openSession(args, invocation, {
+  const options = {
     lenient: true,
     despiteBroken: args.action === 'confirm',
-  });
-  try {
+  };
+  return withSession(args, invocation, options, async (session) => {
     const { action, node } = args;
-    if (action === 'status' || action === 'test') return await overview(session, action, node);
+    if (action === 'status' || action === 'test') return overview(session, action, node);
     if (node === undefined)
       throw new InputError(`missing node name; run \`proxwarden fence ${action} NODE\``);
     const place = resolveNode(session.inventory, node);
@@ -38,7 +38,7 @@ export async function runFence(args: FenceArgs, invocation: Invocation): Promise
       throw new InputError('`fence confirm` only records your confirmation, so it has no --dry-run', {
         hint: `to see the power state, run \`proxwarden fence status ${node}\``,
       });
-    if (action === 'confirm') return await confirm(session, place, args);
+    if (action === 'confirm') return confirm(session, place, args);
     const wanted = { place, yes: args.yes, driver: args.with, dryRun: args.dryRun, force: args.force };
     const watch =
       action === 'on' && !args.dryRun ? await planBootWatch(session, place, args.keepPower) : null;
@@ -46,9 +46,7 @@ export async function runFence(args: FenceArgs, invocation: Invocation): Promise
     const text = watch === null ? switched : await watchBoot(session, watch);
     printOut(invocation.io, args.json ? toJson({ ...place, action, text }, 0) : text);
     return EXIT.ok;
-  } finally {
-    await session.close();
-  }
+  });
 }
 
 /** Records and prints an operator's confirmation that a node is off. `ack --fenced` does the same. */

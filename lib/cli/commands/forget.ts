@@ -1,7 +1,7 @@
 /** `proxwarden forget`: stops following a guest that has left the inventory. */
 import { forgetGuest } from '../../act/run/forget.ts';
 import type { Invocation } from '../command.ts';
-import { openSession } from '../session.ts';
+import { withSession } from '../session.ts';
 import { printOut } from '../terminal/print.ts';
 import { EXIT, type ExitCode } from '../../util/errors.ts';
 import { forgottenText } from '../../tell/views/forget.ts';
@@ -15,15 +15,12 @@ interface ForgetArgs extends CommonArgs {
 }
 
 export async function runForget(args: ForgetArgs, invocation: Invocation): Promise<ExitCode> {
-  const session = await openSession(args, invocation);
-  try {
+  return withSession(args, invocation, {}, async (session) => {
     const forgotten = await forgetGuest(session, args.name, args);
     await session.reporter.end();
     if (args.json) invocation.io.out(toJson(forgotten));
     else printOut(invocation.io, forgottenText(forgotten, args.dryRun));
     await warnThatStateIsLocal(args, invocation);
     return args.dryRun ? EXIT.unhealthy : EXIT.ok;
-  } finally {
-    await session.close();
-  }
+  });
 }

@@ -5,7 +5,7 @@ import { busyGuests } from '../../act/operation/running.ts';
 import { outdatedProblems, viewProblems } from '../../decide/view-problems.ts';
 import type { Invocation } from '../command.ts';
 import { printOut, printWarnings } from '../terminal/print.ts';
-import { openSession } from '../session.ts';
+import { withSession } from '../session.ts';
 import { EXIT, type ExitCode } from '../../util/errors.ts';
 import { pauseLines } from '../../tell/views/brakes.ts';
 import { observe } from '../../observe/observe.ts';
@@ -26,8 +26,7 @@ export async function runReconcile(
   invocation: Invocation,
   cleanUp: (context: ActContext) => Promise<void>,
 ): Promise<ExitCode> {
-  const session = await openSession(args, invocation, { steps: true });
-  try {
+  return withSession(args, invocation, { steps: true }, async (session) => {
     const { inventory, state, apis, runtime, signal } = session;
     const observation = await observe({ inventory, state: state.read(), apis, runtime, signal });
     const found = reconcileFindings(session, observation, busyGuests(session).busy);
@@ -68,7 +67,5 @@ export async function runReconcile(
     ]);
     if (left.length > 0) return args.dryRun ? EXIT.unhealthy : EXIT.blocked;
     return unseen.length > 0 ? EXIT.inconclusive : EXIT.ok;
-  } finally {
-    await session.close();
-  }
+  });
 }

@@ -3,7 +3,7 @@ import { restoreManually } from '../../act/copy/restore/manual-restore.ts';
 import { planRestore } from '../../act/copy/restore/plan-manual-restore.ts';
 import { printOut } from '../terminal/print.ts';
 import type { Invocation } from '../command.ts';
-import { requireGuest, openSession } from '../session.ts';
+import { requireGuest, withSession } from '../session.ts';
 import { EXIT, type ExitCode } from '../../util/errors.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { toJson } from '../../tell/formats/json.ts';
@@ -19,8 +19,7 @@ interface RestoreArgs extends CommonArgs {
 }
 
 export async function runRestore(args: RestoreArgs, invocation: Invocation): Promise<ExitCode> {
-  const session = await openSession(args, invocation, { steps: true });
-  try {
+  return withSession(args, invocation, { steps: true }, async (session) => {
     const guest = requireGuest(session.inventory, args.name);
     const plan = await planRestore(session, guest, args);
     const { backup, to, vmid, losses } = plan;
@@ -47,7 +46,5 @@ export async function runRestore(args: RestoreArgs, invocation: Invocation): Pro
         : text,
     );
     return EXIT.ok;
-  } finally {
-    await session.close();
-  }
+  });
 }

@@ -4,7 +4,7 @@ import { planDrill, type DrillOptions } from '../act/plan.ts';
 import { drillSeries } from '../act/series.ts';
 import type { Invocation } from '../../../cli/command.ts';
 import { printOut, printOutcome, printWarnings } from '../../../cli/terminal/print.ts';
-import { requireGuest, openSession, type Session } from '../../../cli/session.ts';
+import { requireGuest, withSession, type Session } from '../../../cli/session.ts';
 import { parseDurationFlag, parseEndTime } from '../../../cli/arguments/end-time.ts';
 import { leastRecentlyTestedFirst } from '../decide/due.ts';
 import { drillResultText, lacksDrillShell } from '../../../model/copies/drill-text.ts';
@@ -32,8 +32,7 @@ export async function runDrill(args: DrillArgs, invocation: Invocation): Promise
   const now = runtime.clock.now();
   const until = parseEndTime({ for: args.for }, now);
   const keepMs = args.keep === undefined ? 0 : parseDurationFlag('--keep', args.keep);
-  const session = await openSession(args, invocation, { steps: true });
-  try {
+  return withSession(args, invocation, { steps: true }, async (session) => {
     const guests = chosen(session, args);
     if (args.dryRun) {
       for (const guest of guests) printOut(io, await preview(session, guest, { ...args, keepMs }));
@@ -71,9 +70,7 @@ export async function runDrill(args: DrillArgs, invocation: Invocation): Promise
     if (said.some(({ failure }) => failure !== null)) return EXIT.failed;
     // Some guests can never be tested, which must not make every nightly `--all` run fail.
     return args.all ? EXIT.ok : (only?.error.exitCode ?? EXIT.ok);
-  } finally {
-    await session.close();
-  }
+  });
 }
 
 /** Throws InputError if no guest is named, or several where only one is allowed. */

@@ -1,7 +1,7 @@
 /** `proxwarden notify` with the phone's additions: `resume`, and the round trip of `test`. */
 import type { Invocation } from '../../../cli/command.ts';
 import { runNotify, type NotifyArgs } from '../../../cli/commands/notify.ts';
-import { openSession } from '../../../cli/session.ts';
+import { withSession } from '../../../cli/session.ts';
 import { printOut } from '../../../cli/terminal/print.ts';
 import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
 import { isPhoneTarget } from '../model/channel.ts';
@@ -21,12 +21,9 @@ export async function runNotifyWithButtons(args: Args, invocation: Invocation): 
     });
   if (args.names.length > 0 || args.json)
     throw new InputError('`notify resume` takes no names and has no --json');
-  const session = await openSession(args, invocation, { steps: true, despiteBroken: true });
-  try {
+  return withSession(args, invocation, { steps: true, despiteBroken: true }, async (session) => {
     enableReviewButtons(session);
     if (!(await carryOutRequest(session))) printOut(invocation.io, 'no request from a phone is waiting');
     return EXIT.ok;
-  } finally {
-    await session.close();
-  }
+  });
 }

@@ -8,7 +8,7 @@ import { terminalPrompter } from '../../../cli/terminal/prompt.ts';
 import type { Invocation } from '../../../cli/command.ts';
 import { predictRehearsalObstacle, assertQuorumWithoutNode } from './rehearsal-preflight.ts';
 import { printOutcome } from '../../../cli/terminal/print.ts';
-import { openSession } from '../../../cli/session.ts';
+import { withSession } from '../../../cli/session.ts';
 import { operatorName } from '../../../cli/user-name.ts';
 import {
   BlockedError,
@@ -34,8 +34,7 @@ export async function runRehearse(args: RehearseArgs, invocation: Invocation): P
     throw new InputError('a rehearsal powers off a node and requires an interactive terminal', {
       hint: `to see the plan, run \`proxwarden rehearse ${args.node} --dry-run\``,
     });
-  const session = await openSession(args, invocation);
-  try {
+  return withSession(args, invocation, {}, async (session) => {
     const place = resolveNode(session.inventory, args.node);
     const [unfinished] = args.dryRun ? [] : await endInterruptedRehearsals(session);
     if (unfinished !== undefined)
@@ -64,9 +63,7 @@ export async function runRehearse(args: RehearseArgs, invocation: Invocation): P
     await session.reporter.end();
     printOutcome(io, args.json ? toJson(result) : [result.text, ...result.problems].join('; '));
     return result.problems.length === 0 ? EXIT.ok : EXIT.failed;
-  } finally {
-    await session.close();
-  }
+  });
 }
 
 type Askers = NonNullable<Invocation['asker']>;

@@ -5,7 +5,7 @@ import { planStandby } from '../act/plan.ts';
 import { removeStandbys, refreshStandbys, type StandbySeriesResult } from '../act/series.ts';
 import type { Invocation } from '../../../cli/command.ts';
 import { printOut, printWarnings } from '../../../cli/terminal/print.ts';
-import { requireGuest, openSession, type Session } from '../../../cli/session.ts';
+import { requireGuest, withSession, type Session } from '../../../cli/session.ts';
 import { isWanted } from '../decide/due.ts';
 import { blockerFromLocks, standbyOverview } from '../../../decide/standby/overview.ts';
 import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
@@ -29,14 +29,11 @@ export async function runStandby(args: StandbyArgs, invocation: Invocation): Pro
   const isAction = ACTIONS.includes(args.action);
   const action = isAction ? args.action : 'list';
   const names = new Set(isAction ? args.names : [args.action, ...args.names]);
-  const session = await openSession(args, invocation, { steps: true });
-  try {
-    if (action === 'drop') return await drop(session, names, args.dryRun);
+  return withSession(args, invocation, { steps: true }, async (session) => {
+    if (action === 'drop') return drop(session, names, args.dryRun);
     const wanted = [...names].map((name) => requireGuest(session.inventory, name));
     return action === 'refresh' ? await refresh(session, wanted, args.dryRun) : await list(session, names);
-  } finally {
-    await session.close();
-  }
+  });
 }
 
 async function list(session: Session, names: ReadonlySet<string>): Promise<ExitCode> {
