@@ -247,7 +247,40 @@ export const Operation = z.object({
     rehearsal: Rehearsal.optional(),
   }),
 });
-export type Operation = z.infer<typeof Operation>;
+type Stored = z.infer<typeof Operation>;
+export type OperationKind = Stored['kind'];
+
+/**
+ * The fields of `data` that only one kind has. The others belong to steps that several kinds share, or earlier releases
+ * require them in every journal.
+ */
+interface OwnFields {
+  failover: 'failback' | 'archive';
+  start: 'autostart';
+  drill: 'drill' | 'standbyOf' | 'apart';
+  standby: 'old';
+  rehearsal: 'rehearsal';
+}
+export type OperationData<Kind extends OperationKind> = Omit<
+  Stored['data'],
+  OwnFields[Exclude<keyof OwnFields, Kind>]
+>;
+
+/** An operation of one of these kinds. A kind's own data is reached through a check of `kind`. */
+export type Operation<Kind extends OperationKind = OperationKind> = {
+  [Each in Kind]: Omit<Stored, 'kind' | 'data'> & { kind: Each; data: OperationData<Each> };
+}[Kind];
+
+/** The data of an operation of this kind; undefined: it is of another kind. */
+export function dataOf<Kind extends OperationKind>(op: Stored, kind: Kind): OperationData<Kind> | undefined {
+  return op.kind === kind ? op.data : undefined;
+}
+
+/** The same for a step that only this kind runs. */
+export function ownDataOf<Kind extends OperationKind>(op: Stored, kind: Kind): OperationData<Kind> {
+  if (op.kind !== kind) throw new Error(`bug: ${op.id} is a ${op.kind}, not a ${kind}`);
+  return op.data;
+}
 
 /** A line of events.ndjson. Only transitions are kept. */
 export const EventRecord = z.object({

@@ -75,6 +75,7 @@ const LEGACY_FAILBACK = 'back home: ';
 /** What an operation is called. A failback is stored as a failover. */
 export function operationLabel({ kind, reason, data }: Operation): string {
   if (kind === 'drill') return 'test restore';
+  if (kind !== 'failover') return kind;
   return data.failback === true || reason.startsWith(LEGACY_FAILBACK) ? 'failback' : kind;
 }
 

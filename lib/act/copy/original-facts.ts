@@ -23,7 +23,7 @@ import { quorateApi } from '../operation/steps.ts';
 import { backupStoragesIn, backupStoragesText } from '../../model/inventory/backup-storages.ts';
 import { excludedFromBackup } from '../../decide/target/omissions.ts';
 
-export type JournaledArchive = NonNullable<Operation['data']['archive']>;
+export type JournaledArchive = NonNullable<Operation<'failover'>['data']['archive']>;
 
 /** An original and the copy that takes its place, each with its config. */
 export interface Replacement {
@@ -151,7 +151,8 @@ export async function reusableArchive(
 ): Promise<JournaledArchive | null> {
   const archive = context.operations
     .list()
-    .operations.findLast(
+    .operations.filter((op) => op.kind === 'failover')
+    .findLast(
       ({ container, action, data }) =>
         container === name && data.archive !== undefined && action?.ownVmid?.over?.epoch === original.epoch,
     )?.data.archive;

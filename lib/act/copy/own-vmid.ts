@@ -29,6 +29,7 @@ import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import type { ActContext } from '../operation/context.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { whyMayHoldUniqueData } from './unique-data.ts';
+import { dataOf } from '../../model/operation.ts';
 
 /** An operator's consent to archive and overwrite an original that may contain unique data. */
 export interface OverwriteConsent {
@@ -173,7 +174,7 @@ async function whyArchiveFallsShort(
   plan: OriginalArchive,
 ): Promise<string | null> {
   const { op } = context;
-  const { archive } = op.data;
+  const archive = dataOf(op, 'failover')?.archive;
   if (replacement === null) return 'the current copy cannot be read';
   if (archive === undefined || !(isArchiveVerified(op) || plan.acceptedLosses.includes(UNVERIFIED)))
     return 'it has no verified archive';

@@ -11,7 +11,7 @@ import { isPbsSnapshot, storageOf } from '../../model/cluster/volid.ts';
 import { DRILL_TAG, drillDescription, drillVmid, testCopyText } from '../../model/copies/drill.ts';
 import { ARCHIVE_STEPS, keptArchiveNotes, UNVERIFIED } from '../../model/copies/kept-archive.ts';
 import type { Copy, FailoverAction, OriginalArchive } from '../../model/decision.ts';
-import type { StepRecord } from '../../model/operation.ts';
+import { type StepRecord, ownDataOf } from '../../model/operation.ts';
 import { warning, type StepNote } from '../../model/step-note.ts';
 import {
   BlockedError,
@@ -67,7 +67,7 @@ export async function archiveOriginal(
       cause: error,
     });
   }
-  const volid = op.data.archive?.volid;
+  const volid = ownDataOf(op, 'failover').archive?.volid;
   if (volid === undefined) throw new FailedError(`the journal of ${op.id} names no archive`);
   try {
     // A failed test is not repeated after an interruption, because its copy may already count as deleted.
@@ -129,7 +129,7 @@ async function createArchive(
     });
     archive = { volid, upid: record.task?.upid ?? '' };
   }
-  op.data.archive = archive;
+  ownDataOf(op, 'failover').archive = archive;
   await recordKeptArchive(context, archive.volid);
   return `${archive.volid} contains ${guestLabel(original)}, and is protected`;
 }

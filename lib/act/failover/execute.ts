@@ -15,7 +15,7 @@ import {
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { hasOnlyStatusCheck } from '../../model/inventory/status-only-check.ts';
 import { emptyGuestState } from '../../model/state/empty-state.ts';
-import type { Operation } from '../../model/operation.ts';
+import { type Operation, dataOf } from '../../model/operation.ts';
 import { describeOwner } from '../../state/lock/owner.ts';
 import { formatAgo } from '../../util/units.ts';
 import { guestFromJournal } from '../operation/journal-guest.ts';
@@ -89,7 +89,7 @@ export async function beginOperation(
     steps: stepsOf(context, op),
     since: op.data.detectedAt,
     byHand: action !== null && action.mode !== 'automatic',
-    [INTERNAL]: { failback: op.data.failback === true },
+    [INTERNAL]: { failback: dataOf(op, 'failover')?.failback === true },
   });
   if (kind !== 'failover')
     await state.update((s) => {
@@ -201,7 +201,7 @@ async function run(context: OperationContext): Promise<OperationOutcome> {
   // guest.
   const succeeded = op.kind === 'failover' && phaseOf(op) === 'verified';
   if (operationAgeMs(op, runtime.clock.now()) > RESUME_LIMIT_MS && !succeeded) {
-    if (op.data.autostart !== undefined)
+    if (dataOf(op, 'start')?.autostart !== undefined)
       return { status: 'cancelled', text: 'the start is too old to resume, and is decided again' };
     await abandonCopy(context);
     return {

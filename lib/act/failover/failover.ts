@@ -12,7 +12,7 @@ import { guardName } from '../../decide/copies/ha-guard.ts';
 import { BlockedError, FailedError, rethrowIfResumable } from '../../util/errors.ts';
 import { counted } from '../../util/text.ts';
 import { emptyGuestState } from '../../model/state/empty-state.ts';
-import type { Operation } from '../../model/operation.ts';
+import { type Operation, dataOf } from '../../model/operation.ts';
 import { fenceNode } from '../fence/fence.ts';
 import { lowerVotes } from '../fence/lower-votes.ts';
 import type { FailoverAction } from '../../model/decision.ts';
@@ -169,7 +169,7 @@ export async function runFailover(
     };
   // The final steps may have taken hours, or followed an interruption.
   const isDown = action.stopped === undefined && (await readStatus(context, copy))?.status !== 'running';
-  const prefix = op.data.failback === true ? 'failback complete, ' : '';
+  const prefix = dataOf(op, 'failover')?.failback === true ? 'failback complete, ' : '';
   return {
     status: 'done',
     ...(isDown ? { isDown } : {}),

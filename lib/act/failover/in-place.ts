@@ -7,7 +7,7 @@ import type { ProbeResult } from '../../model/cluster/observation.ts';
 import { hasOnlyStatusCheck } from '../../model/inventory/status-only-check.ts';
 import type { Copy } from '../../model/decision.ts';
 import { FailedError, messageOf, PveError, rethrowUnlessStepFailed } from '../../util/errors.ts';
-import type { StepRecord } from '../../model/operation.ts';
+import { type StepRecord, dataOf } from '../../model/operation.ts';
 import { phaseOf } from '../../model/phase.ts';
 import { isWarning } from '../../model/step-note.ts';
 import { verifyCopy } from '../copy/start/verify.ts';
@@ -53,7 +53,7 @@ export async function runInPlace(
   // A pause or maintenance cancels the operation only until its first step is journaled. After that, a guest that was
   // stopped must be started again first.
   const suspension =
-    phaseOf(op) !== 'preparing' || op.data.autostart !== undefined
+    phaseOf(op) !== 'preparing' || dataOf(op, 'start')?.autostart !== undefined
       ? null
       : suspensionGate(context.state.read(), op, context.runtime.clock.now());
   if (suspension !== null)

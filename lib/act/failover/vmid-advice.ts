@@ -7,6 +7,7 @@ import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { isArchiveVerified } from '../copy/original-facts.ts';
 import { memberName } from '../../model/inventory/mutual.ts';
+import { dataOf } from '../../model/operation.ts';
 
 export function vmidAdvice(context: OperationContext, action: FailoverAction, copy: AttemptCopy): string[] {
   const { op, guest, inventory } = context;
@@ -16,13 +17,13 @@ export function vmidAdvice(context: OperationContext, action: FailoverAction, co
   const original = guestLabel({ ...copy, vmid: guest.vmid });
   // In a mutual pair, the other instance is responsible from now on.
   const there = inventory.mutual === undefined ? '' : ` on ${memberName(inventory, copy.cluster)}`;
-  if (op.data.failback !== true)
+  if (dataOf(op, 'failover')?.failback !== true)
     return hasOwnVmid(context, action.from)
       ? [`its permissions, pool and job entries stay with ${original} until the failback`]
       : (action.ownVmid?.advice ?? []);
   if (!hasOwnVmid(context, copy))
     return [`to return it to ${original}, run \`proxwarden failback ${name} --original-vmid\`${there}`];
-  const { archive } = op.data;
+  const archive = dataOf(op, 'failover')?.archive;
   const cleanup = `run \`proxwarden cleanup ${name} --now\`${there} to delete the old copies`;
   return [
     ...(action.ownVmid?.advice ?? []),

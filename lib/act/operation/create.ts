@@ -1,14 +1,18 @@
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import type { Operation } from '../../model/operation.ts';
+import type { Operation, OperationData, OperationKind } from '../../model/operation.ts';
 import { newOperationId, type OperationDraft } from '../../state/operations.ts';
 import type { ActContext } from './context.ts';
 import { revisionOf } from '../../model/inventory/checkout.ts';
 
-type OperationFields = Pick<Operation, 'kind' | 'reason' | 'action'> & {
-  readonly data?: Partial<Operation['data']>;
-  /** For an operation whose journal was lost: its known parts. */
-  readonly lost?: Pick<Operation, 'id' | 'steps'>;
-};
+type KindAndData = {
+  [Kind in OperationKind]: { readonly kind: Kind; readonly data?: Partial<OperationData<Kind>> };
+}[OperationKind];
+
+type OperationFields = KindAndData &
+  Pick<Operation, 'reason' | 'action'> & {
+    /** For an operation whose journal was lost: its known parts. */
+    readonly lost?: Pick<Operation, 'id' | 'steps'>;
+  };
 
 /**
  * Journals a new operation for a guest. Throws LockedError or BlockedError if the guest already has one. `admit`

@@ -6,7 +6,7 @@ import { withoutOwnCount } from '../../decide/limits.ts';
 import type { Copy } from '../../model/decision.ts';
 import { emptyGuestState } from '../../model/state/empty-state.ts';
 import type { GuestState } from '../../model/state/state.ts';
-import type { Operation } from '../../model/operation.ts';
+import { type Operation, dataOf } from '../../model/operation.ts';
 import { endOperation, hasBegun, hasTakenOver, isRollbackOfFailure } from '../../model/phase.ts';
 import type { OperationOutcome } from './outcome.ts';
 import type { OperationContext } from './steps.ts';
@@ -36,7 +36,7 @@ export async function finishOperation(context: OperationContext, outcome: Operat
     kind: 'operation-ended',
     operation: op.id,
     of: op.kind,
-    failback: op.data.failback,
+    failback: dataOf(op, 'failover')?.failback,
     container: op.container,
     status: outcome.status,
     [INTERNAL]: endingOf(op),

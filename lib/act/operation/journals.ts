@@ -53,7 +53,8 @@ export function allRunningOperations(
 }
 
 /** A rehearsal's data, including everything that must be reverted. Every rehearsal journal has it. */
-export function rehearsalDataOf({ id, data }: Operation): Rehearsal {
-  if (data.rehearsal === undefined) throw new FailedError(`the journal of ${id} is not a rehearsal journal`);
+export function rehearsalDataOf({ id, kind, data }: Operation): Rehearsal {
+  if (kind !== 'rehearsal' || data.rehearsal === undefined)
+    throw new FailedError(`the journal of ${id} is not a rehearsal journal`);
   return data.rehearsal;
 }

@@ -2,7 +2,7 @@
 import { isTask, type GuestKind } from '../../model/cluster/guest-kind.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { verifiedOnlyRunning } from '../../model/step-note.ts';
-import type { Operation, StepRecord } from '../../model/operation.ts';
+import { type Operation, type StepRecord, dataOf } from '../../model/operation.ts';
 import { formatDuration } from '../../util/units.ts';
 import { plannedSource } from '../../model/copies/copy-source.ts';
 
@@ -170,9 +170,9 @@ function samplesOf(operations: readonly Operation[], verb: ArchiveTask['verb']):
 
 /** The times from a start to passing checks, in failovers and in tests that ran the checks. */
 function responseTimings(op: Operation): Timing[] {
-  const { container, steps, data } = op;
+  const { container, steps } = op;
   const type = kindOf(op);
-  const tested = data.drill?.answerMs ?? null;
+  const tested = dataOf(op, 'drill')?.drill?.answerMs ?? null;
   return [
     ...steps
       // A step that only checked the guest's status did not wait for a response.

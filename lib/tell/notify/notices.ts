@@ -1,7 +1,7 @@
 /** Builds the notifications for state transitions. Pure. */
 import * as z from 'zod';
 import type { Topic } from '../../model/inventory/notify.ts';
-import type { Operation } from '../../model/operation.ts';
+import { type Operation, dataOf } from '../../model/operation.ts';
 import { failoverCost } from '../../decide/times/cost.ts';
 import { startedText } from '../../decide/times/estimates.ts';
 import { formatDuration, formatMoment } from '../../util/units.ts';
@@ -156,7 +156,7 @@ export function noticesOfOperation(op: Operation): Notice[] {
           {
             ...base,
             ...failoverCost(op),
-            failback: op.data.failback,
+            failback: dataOf(op, 'failover')?.failback,
             backupAt: op.data.backupAt,
             status: op.status,
             [INTERNAL]: endingOf(op),

@@ -39,7 +39,8 @@ export async function waitForBootOrder(context: OperationContext): Promise<numbe
 }
 
 /** Keeps later guests waiting for the `up` delay of a guest that was started after a boot, as Proxmox VE does. */
-export function startupDelaySteps({ data }: Operation): Step[] {
+export function startupDelaySteps({ kind, data }: Operation): Step[] {
+  if (kind !== 'start') return [];
   const ms = Math.min((data.autostart?.startup?.up ?? 0) * 1000, BOOT_ORDER_WAIT_MAX_MS);
   const run: Step['run'] = async ({ runtime, signal }) => {
     await waitingFor('the startup delay', runtime.clock.sleep(ms, signal));
@@ -49,7 +50,8 @@ export function startupDelaySteps({ data }: Operation): Step[] {
 }
 
 /** The node whose order applies, and the guest's place in it; null: the operation follows no order. */
-function positionOf({ action, data }: Operation): Pick<FailoverAction, 'from' | 'startup'> | null {
+function positionOf({ kind, action, data }: Operation): Pick<FailoverAction, 'from' | 'startup'> | null {
+  if (kind !== 'start') return action;
   const { autostart, inPlace } = data;
   return autostart === undefined || inPlace === null ? action : { from: inPlace, startup: autostart.startup };
 }

@@ -13,6 +13,7 @@ import { openState } from '../../../state/store.ts';
 import type { Invocation } from '../../../cli/command.ts';
 import { connectCluster } from '../../../cli/connect.ts';
 import { clustersOf } from '../../../decide/copies/clusters-and-vmids.ts';
+import { dataOf } from '../../../model/operation.ts';
 
 export interface DiagnosisInput {
   readonly inventory: Inventory;
@@ -58,8 +59,8 @@ export async function runDiagnosis(
     const [operations = [], refreshes = [], drills = [], rehearsals = []] = (
       ['operations', 'standbys', 'drills', 'rehearsals'] as const
     ).map((folder) => openOperations(stateDir, { clock: runtime.clock, folder }).list().operations);
-    drilling = [...refreshes, ...drills, ...rehearsals].flatMap(({ status, data }) =>
-      status === 'running' ? (data.rehearsal?.vmids ?? data.vmid ?? []) : [],
+    drilling = [...refreshes, ...drills, ...rehearsals].flatMap((op) =>
+      op.status === 'running' ? (dataOf(op, 'rehearsal')?.rehearsal?.vmids ?? op.data.vmid ?? []) : [],
     );
     journals = [...operations, ...refreshes, ...drills];
     if (runner.stateFs.kind !== 'refused') store.assertWritable();

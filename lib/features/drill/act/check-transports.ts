@@ -15,6 +15,7 @@ import { quorateApi, type OperationContext, type Step } from '../../../act/opera
 import { checkViaAgent } from './agent-check.ts';
 import type { DrillPlan } from './plan.ts';
 import { warning, type StepNote } from '../../../model/step-note.ts';
+import { ownDataOf } from '../../../model/operation.ts';
 
 export interface CheckTransport {
   readonly supports: (question: IsolatedCheck) => boolean;
@@ -69,8 +70,8 @@ export async function vmTransport(
       if (!('unable' in outcome)) return outcome;
       if (addresses.length === 0)
         return { unable: `${outcome.unable}, and its checks contain none of its IP addresses` };
-      if (op.data.apart === undefined) {
-        op.data.apart = true;
+      if (ownDataOf(op, 'drill').apart === undefined) {
+        ownDataOf(op, 'drill').apart = true;
         operations.save(op);
       }
       return send({ kind: 'ask-vm', vmid: copy.vmid, addresses, ask }, question);
@@ -121,7 +122,7 @@ export function removeTestNetworkSteps(
   copy: AttemptCopy,
 ): readonly Step[] {
   const shell = inventory.clusters[copy.cluster]?.shell ?? null;
-  if (op.data.apart === undefined || shell === null) return [];
+  if (ownDataOf(op, 'drill').apart === undefined || shell === null) return [];
   const name = `pw${copy.vmid}`;
   const run = async (context: OperationContext): Promise<StepNote> => {
     const { runtime, signal } = context;

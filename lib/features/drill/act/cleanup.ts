@@ -5,7 +5,7 @@ import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import { drillResultText, lacksDrillShell } from '../../../model/copies/drill-text.ts';
 import { isDrillOf } from '../../../model/copies/drill.ts';
 import type { GuestDetail } from '../../../model/cluster/observation.ts';
-import type { StepRecord } from '../../../model/operation.ts';
+import { type StepRecord, ownDataOf } from '../../../model/operation.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import { recordDrillResult } from '../../../state/drill-results.ts';
 import { readCopy } from '../../../act/copy/restore/restore-once.ts';
@@ -27,7 +27,7 @@ import type { StepNote } from '../../../model/step-note.ts';
 
 /** Stops and deletes a test copy; a standby is only stopped. Returns and throws like `cleanUpOrDefer`. */
 export async function cleanUpDrill(context: OperationContext): Promise<string | null> {
-  const { target, vmid, type, standbyOf } = context.op.data;
+  const { target, vmid, type, standbyOf } = ownDataOf(context.op, 'drill');
   if (target === null || vmid === null) return null;
   const copy: AttemptCopy = { ...target, vmid, type, epoch: 0 };
   if (standbyOf !== undefined)
@@ -49,7 +49,7 @@ export async function cleanUpDrill(context: OperationContext): Promise<string | 
 /** Records a test's result and ends its operation. `otherwise`: the reason if there is no result. */
 export function endDrill(context: OperationContext, otherwise: string): void {
   const { op, state, runtime } = context;
-  const { drill } = op.data;
+  const { drill } = ownDataOf(op, 'drill');
   if (drill === undefined) return endManualOperation(context, 'cancelled', otherwise);
   const { clock } = runtime;
   recordDrillResult(state.dir, clock, op.container, drill);

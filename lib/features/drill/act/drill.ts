@@ -13,7 +13,7 @@ import {
   rethrowIfResumable,
 } from '../../../util/errors.ts';
 import { testCopyText, type DrillResult } from '../../../model/copies/drill.ts';
-import type { Operation, StepRecord } from '../../../model/operation.ts';
+import { type Operation, type StepRecord, ownDataOf } from '../../../model/operation.ts';
 import { formatAgo } from '../../../util/units.ts';
 import { DamagedBackupError, restoreWithRetry } from '../../../act/backup/restore-with-retry.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
@@ -77,17 +77,18 @@ export async function runDrill(
   ];
   const own = begin(context, plan, [...steps, ...(keepMs > 0 ? [INSPECTION_STEP] : [])]);
   const { op, operations } = own;
+  const data = ownDataOf(op, 'drill');
   let stopped: unknown = null;
   try {
     for (const step of steps) {
       yieldIfNeeded();
       await runStep(own, step);
     }
-    op.data.drill = resultOf(op, plan, { answer, failure: null }, runtime.clock.now());
+    data.drill = resultOf(op, plan, { answer, failure: null }, runtime.clock.now());
   } catch (error) {
     rethrowIfResumable(error, undefined);
     if (isGuestFailure(error, op))
-      op.data.drill = resultOf(op, plan, { answer, failure: messageOf(error) }, runtime.clock.now());
+      data.drill = resultOf(op, plan, { answer, failure: messageOf(error) }, runtime.clock.now());
     else stopped = error;
   }
   operations.save(op);
@@ -103,10 +104,10 @@ export async function runDrill(
       ? 'no test copy remains'
       : (op.steps.find(({ name }) => name === 'stop')?.note ?? 'nothing was changed'));
   if (left === null) endDrill(own, `${why}; ${rest}`);
-  if (op.data.drill !== undefined) {
+  if (data.drill !== undefined) {
     if (left !== null)
       own.reporter.report({ kind: 'note', level: 'warn', container: op.container, text: left });
-    return op.data.drill;
+    return data.drill;
   }
   const hint = stopped instanceof ProxwardenError ? stopped.hint : undefined;
   const text = `the test restore of ${guest.name} ended without a result: ${why}; ${rest}`;

@@ -4,7 +4,7 @@
  */
 import type { StepNote } from '../../../model/step-note.ts';
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
-import type { StepRecord } from '../../../model/operation.ts';
+import { type StepRecord, ownDataOf } from '../../../model/operation.ts';
 import { withTestStart } from '../../../model/copies/standby.ts';
 import { startedSinceRestore } from '../../../pve/replies/guest.ts';
 import { readCopy } from '../../../act/copy/restore/restore-once.ts';
@@ -25,7 +25,12 @@ export async function recordTestStart(
   const api = await quorateApi(context, copy.cluster);
   const there = await readCopy(context, api, copy);
   const standby = there?.standby;
-  if (there === null || standby === undefined || standby.operation !== context.op.data.standbyOf) return;
+  if (
+    there === null ||
+    standby === undefined ||
+    standby.operation !== ownDataOf(context.op, 'drill').standbyOf
+  )
+    return;
   if (standby.tested !== upid)
     await setConfig(context, api, there, { description: withTestStart(there.description, standby, upid) });
 }
@@ -44,7 +49,7 @@ export async function stopTestedStandby(
   await recordTestStart(context, copy, test.upid);
   const api = await quorateApi(context, cluster);
   const there = await readCopy(context, api, copy);
-  if (there === null || there.standby?.operation !== op.data.standbyOf)
+  if (there === null || there.standby?.operation !== ownDataOf(op, 'drill').standbyOf)
     return `${guestLabel(copy)} is no longer a standby`;
   if (there.status !== 'running')
     return { note: `the standby ${guestLabel(copy)} is already stopped`, result: 'skipped' };

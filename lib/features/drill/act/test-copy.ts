@@ -103,9 +103,10 @@ async function assertIsolated(
 /** Why the guest is neither this test's restored copy nor the unmodified standby; null if it is one of them. */
 function whyForeign(
   { description, standby, protection }: GuestDetail,
-  { id, data }: Operation,
+  { id, kind, data }: Operation,
 ): string | null {
-  if (data.standbyOf === undefined) return isDrillOf(description, id) ? null : 'this test did not create it';
+  if (kind !== 'drill' || data.standbyOf === undefined)
+    return isDrillOf(description, id) ? null : 'this test did not create it';
   return standby?.operation === data.standbyOf
     ? standbyModification({ standby, protection })
     : 'it is not the standby that was selected for this test';

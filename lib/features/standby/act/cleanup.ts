@@ -1,7 +1,7 @@
 /** Cleans up after an interrupted standby refresh. A new standby that was complete by then is kept. */
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import { PveError, rethrowUnlessStepFailed } from '../../../util/errors.ts';
-import type { Operation } from '../../../model/operation.ts';
+import { type Operation, ownDataOf } from '../../../model/operation.ts';
 import { updateStandbys } from '../../../state/standbys.ts';
 import { readCopy } from '../../../act/copy/restore/restore-once.ts';
 import { isBareVm } from '../../../decide/copies/half-restored.ts';
@@ -22,7 +22,7 @@ import {
 } from '../../../act/operation/steps.ts';
 import { standbyRemovalStep } from './remove.ts';
 
-type OldStandby = NonNullable<Operation['data']['old']>[number];
+type OldStandby = NonNullable<Operation<'standby'>['data']['old']>[number];
 
 /** After this step the new standby is valid, and the old one may be deleted. */
 export const READ_BACK_STEP = 'read back';
@@ -34,7 +34,7 @@ export function isStandbyComplete({ steps }: Operation): boolean {
 /** Deletes the new standby or, if it is complete, the older ones. Returns and throws like `cleanUpOrDefer`. */
 export async function cleanUpRefresh(context: OperationContext): Promise<string | null> {
   const { op } = context;
-  const { target, vmid, old = [] } = op.data;
+  const { target, vmid, old = [] } = ownDataOf(op, 'standby');
   if (isStandbyComplete(op) || target === null) return removeOld(context, old);
   if (vmid === null) return null;
   const copy = { ...target, vmid, type: op.data.type, epoch: 0 };

@@ -13,6 +13,7 @@ import { ActBench } from '../../../integration/act/bench.ts';
 import type { FailoverAction } from '../../../../lib/model/decision.ts';
 import { at, MINUTE, NOW, TESTED } from '../parts.ts';
 import { MB, operation, restored } from './journals.ts';
+import { ownDataOf } from '../../../../lib/model/operation.ts';
 
 const WORK: ArchiveTask = {
   container: 'dns',
@@ -156,7 +157,7 @@ test('an operation reports its estimate, and records the data for the next one',
 
 test('the recovery time is the restore by size plus start and first response, from tests and failovers alike', () => {
   assert.equal(createEstimator([]).wayBack(ACTION, 1_000 * MB), null, 'nothing was ever restored here');
-  const drill = restored('dns', 10);
+  const drill: Operation = { ...restored('dns', 10), kind: 'drill' };
   const [step] = drill.steps;
   if (step?.task == null) throw new Error('no task');
   const start = { ...step.task, type: 'vzstart', requestedAt: NOW, endedAt: NOW + 3_000 };
@@ -166,7 +167,7 @@ test('the recovery time is the restore by size plus start and first response, fr
     answerMs: 3_000,
     answers: false,
   });
-  drill.data.drill = { ...TESTED, answerMs: 14_000 };
+  ownDataOf(drill, 'drill').drill = { ...TESTED, answerMs: 14_000 };
   const way = createEstimator([drill]).wayBack(ACTION, null);
   assert.deepEqual(way, { restoreMs: 101_000, answerMs: 17_000, answers: true });
   assert.equal(
