@@ -360,7 +360,7 @@ test('a copy that an operation could not delete is pending while its cluster lis
     w.view.guests = [...w.view.guests, guestOf('pve3', 1_000_101, { status: 'unknown' })];
   });
   assert.match(of(left).problems.join(), /CT 1000101 on pve3 may be a newer copy/);
-  const state = (w: World) => ({ ...emptyGuestState(), ...w.state.containers['dns'], attempt });
+  const state = (w: World) => ({ ...emptyGuestState(), ...w.state.containers['dns'], attempts: [attempt] });
   const known = copiesOf(left.container('dns'), left.observation, state(left));
   assert.deepEqual(
     { pending: known.pending, problems: known.problems, current: known.current?.epoch },
