@@ -10,6 +10,7 @@ import { programIn } from '../control/greeting.ts';
 import { writeExample } from '../control/inventory.ts';
 import { DEFAULT_TOPOLOGY } from '../control/topology.ts';
 import { labUp, type RunningLab } from '../control/control.ts';
+import { EXAMPLE } from './lab.ts';
 
 /** How much faster than a real cluster the lab runs here: corosync's 8 s become 1 s, a boot 1.5 s. */
 const SPEED = 8;
@@ -74,7 +75,10 @@ async function tellStory({ lab }: RunningLab, stage: Stage): Promise<ExitCode> {
       : violations.map((v) => `VIOLATION: ${v.text}`).join('\n'),
   );
   const typed = programIn(runtime.env);
-  printOut(io, `To try it yourself, run \`${typed} lab up --background\`, then \`${typed} status --watch\`.`);
+  printOut(
+    io,
+    `To try it yourself, run \`${typed} lab up --background\`, then \`${typed} check --inventory ${EXAMPLE}\`.`,
+  );
   return violations.length === 0 ? EXIT.ok : EXIT.failed;
 }
 
