@@ -31,6 +31,7 @@ const EXPIRY_FINDINGS: readonly FindingId[] = [
   'fence-timer',
   'canary-silent',
   'drill-failed',
+  'standby-touched',
   'backup-directory-shared',
   'backup-gap',
   'backup-job-costly',
