@@ -26,6 +26,8 @@ test('the demo fits two screens, and ends with the guest at home under its own v
   assert.doesNotMatch(ran.stderr, /: wait: | pass {2}|op-\d/);
   assert.match(ran.stdout, /^failback complete, db is running on pve2 as CT 103;/m);
   assert.match(ran.stdout, /No split-brain: no guest ever ran twice at the same time\./);
+  // The next test runs these two commands.
+  assert.match(ran.stdout, /lab up --background`,\s+then\s+`.*check --inventory inventory\/example`/);
 });
 
 test('the lab starts in the background, simulates faults and stops', async (t) => {

@@ -6,13 +6,10 @@ import { commandLines } from './command-lines.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
 import { openStage } from './transcripts.ts';
 
-/** The generated list of keys only mentions commands by name. */
-const PAGES = [
-  'README.md',
-  ...readdirSync('docs', { recursive: true, encoding: 'utf8' }).flatMap((file) =>
-    file.endsWith('.md') && file !== 'reference/inventory-keys.md' ? `docs/${file}` : [],
-  ),
-];
+/** The generated list of keys only mentions commands by name. e2e/readme runs the README. */
+const PAGES = readdirSync('docs', { recursive: true, encoding: 'utf8' }).flatMap((file) =>
+  file.endsWith('.md') && file !== 'reference/inventory-keys.md' ? `docs/${file}` : [],
+);
 
 /** Commands that need real sockets or change the machine, each with the test that covers it. */
 const TESTED_ELSEWHERE: Readonly<Record<string, string>> = {

@@ -54,24 +54,32 @@ for (const document of DOCUMENTS) {
   });
 }
 
-test('the inventory of the setup page is valid, and has automatic failover off', () => {
-  const yaml = /```yaml\n([\s\S]*?)```/.exec(readFileSync('docs/setup.md', 'utf8'))?.[1];
-  assert.ok(yaml !== undefined);
-  const dir = mkdtempSync(join(tmpdir(), 'proxwarden-readme-'));
-  try {
-    writeFileSync(join(dir, 'home.yaml'), yaml);
-    const inventory = loadInventory(dir, { env: {} });
-    assert.deepEqual(Object.keys(inventory.guests), ['dns']);
-    assert.equal(inventory.guests['dns']?.failover.auto, false);
-    assert.deepEqual(inventory.warnings, []);
-  } finally {
-    rmSync(dir, { recursive: true, force: true });
-  }
-});
+for (const page of ['README.md', 'docs/setup.md'])
+  test(`the inventory in ${page} is valid, and has automatic failover off`, () => {
+    const yaml = /```yaml\n([\s\S]*?)```/.exec(readFileSync(page, 'utf8'))?.[1];
+    assert.ok(yaml !== undefined);
+    const dir = mkdtempSync(join(tmpdir(), 'proxwarden-readme-'));
+    try {
+      writeFileSync(join(dir, 'home.yaml'), yaml);
+      const inventory = loadInventory(dir, { env: {} });
+      assert.deepEqual(Object.keys(inventory.guests), ['dns']);
+      assert.equal(inventory.guests['dns']?.failover.auto, false);
+      assert.deepEqual(inventory.warnings, []);
+    } finally {
+      rmSync(dir, { recursive: true, force: true });
+    }
+  });
 
 test('the command reference lists every exit code', () => {
   const text = readFileSync('docs/reference/commands.md', 'utf8');
   for (const code of [0, 1, 2, 3, 4, 5, 75]) assert.match(text, new RegExp(`^\\| ${code} \\|`, 'm'));
+});
+
+test('the README counts the known split-brain risks that its link lists', () => {
+  const page = readFileSync('docs/reference/how-it-works.md', 'utf8');
+  const table = /### Known split-brain risks\n\n(.*?)\n\n/s.exec(page)?.[1] ?? '';
+  const count = 'no one two three four five six seven'.split(' ')[table.split('\n').length - 2];
+  assert.ok(readFileSync('README.md', 'utf8').includes(`in ${count} known cases`), count);
 });
 
 /** The anchor that GitHub makes from a heading. */

@@ -1,0 +1,59 @@
+/** Enters the README's four uses line by line, in a git repository that has the lab's inventory. */
+import assert from 'node:assert/strict';
+import { execSync } from 'node:child_process';
+import { readFileSync, rmSync } from 'node:fs';
+import { test } from 'node:test';
+import { scratchFolder } from '../scratch.ts';
+import { freeBase } from '../unit/lab/sockets.ts';
+import { proxwarden, told } from './stage.ts';
+
+/** What the README's comments promise, by the start of the command. */
+const RESULTS: Readonly<Record<string, RegExp>> = {
+  'check-and-failover': /5 of 5 guests healthy/,
+  status: /^db .*pve1/m,
+  restore: /CT 901/,
+  validate: /gains protection\nwiki/,
+  'failover web --plan ': /web is running on pve3/,
+  'lab down': /the lab is down/,
+};
+
+test('the four uses of the README work in the lab', async (t) => {
+  const cwd = scratchFolder('readme');
+  t.after(async () => {
+    await proxwarden(['lab', 'down'], { cwd });
+    rmSync(cwd, { recursive: true, force: true });
+  });
+  const section = /^## Four uses$.*?^## /ms.exec(readFileSync('README.md', 'utf8'))?.[0] ?? '';
+  const lines = [...section.matchAll(/```sh\n(.*?)\n```/gs)].flatMap(([, block = '']) => block.split('\n'));
+  const env: Record<string, string> = {};
+  const outputs: (readonly [command: string, output: string])[] = [];
+
+  const enter = async (command: string): Promise<void> => {
+    const plan = /--plan (\w+)/.exec(outputs.at(-1)?.[1] ?? '')?.[1] ?? '';
+    const words = [...command.replace(' ID', ` ${plan}`).matchAll(/"(.*?)"|\S+/g)].map(
+      ([word, quoted]) => quoted ?? word,
+    );
+    // Other tests use the default ports.
+    const isStart = command.startsWith('lab up');
+    if (isStart) words.push('--port-base', String(await freeBase()), '--speed', '20');
+    const ran = await proxwarden(words, { cwd, env, limitMs: 180_000 });
+    assert.equal(ran.code, /--for|--against|--dry-run/.test(command) ? 3 : 0, `${command}: ${told(ran)}`);
+    outputs.push([command, ran.stdout + ran.stderr]);
+    if (isStart)
+      execSync(
+        "git init -q && git add . ':!*/.lab/*' && git -c user.name=test -c user.email=test@example.org commit -qm lab",
+        { cwd },
+      );
+  };
+
+  for (const line of lines) {
+    assert.ok(line.length <= 80, line);
+    const [, name, value = ''] = /^export (\w+)=(\S+)$/.exec(line) ?? [];
+    const command = /^npx proxwarden ([^#]+)/.exec(line)?.[1];
+    if (name !== undefined) env[name] = value;
+    else if (command === undefined) execSync(line, { cwd });
+    else await enter(command.trim());
+  }
+  for (const [start, result] of Object.entries(RESULTS))
+    assert.match(outputs.find(([command]) => command.startsWith(start))?.[1] ?? '', result, start);
+});
