@@ -4,19 +4,16 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-test('every row of docs/dev/threats.md names a test that exists', () => {
-  const [, table = ''] =
-    /<!-- threats -->\n([\s\S]*?)<!-- end -->/.exec(readFileSync('docs/dev/threats.md', 'utf8')) ?? [];
-  const rows = table.trim().split('\n').slice(2);
+test('every entry of docs/dev/threats.md names a test that exists', () => {
+  const rows = readFileSync('docs/dev/threats.md', 'utf8').match(/^- .*/gm) ?? [];
   assert.ok(rows.length > 25);
   const sources = readdirSync('test', { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.test.ts') && !name.endsWith('threats.test.ts'))
     .map((name) => readFileSync(join('test', name), 'utf8'))
     .join('\n');
   for (const row of rows) {
-    const cells = row.split('|').map((cell) => cell.trim());
-    const title = /^`([^`]+)`$/.exec(cells[4] ?? '')?.[1];
-    assert.ok(title !== undefined && cells.slice(1, 4).every((cell) => cell !== ''), row);
+    const title = /^- `([^`]+)`/.exec(row)?.[1];
+    assert.ok(title !== undefined, row);
     // A table of cases has a fixed part and the name of the case.
     const parts = title.split(/(?<=^refuses pathological YAML): | (?=is refused$)/);
     assert.ok(
