@@ -1,5 +1,5 @@
 /**
- * Runs every command of the runbook, each section in a new lab, and compares the output with the runbook.
+ * Runs the transcripts of the runbook, each section in a new lab, and compares the output with the runbook.
  * `UPDATE_DOCS=1 npm test -- docs/runbook` rewrites the output: review the change.
  */
 import { readFileSync } from 'node:fs';

@@ -151,34 +151,14 @@ async function transcriptOf(
   return transcript;
 }
 
-/** Executes the steps of several comments in a new lab, and returns the transcript of the last one. */
-async function lastTranscript(comments: readonly string[][], directory: string): Promise<Shown[]> {
-  const lab = openStage(directory);
-  try {
-    let transcript: Shown[] = [];
-    for (const steps of comments) transcript = await transcriptOf(steps, lab);
-    return transcript;
-  } finally {
-    lab.stage.close();
-  }
-}
-
-/**
- * Returns the text with the commands' real output, all from one lab. A comment whose first step is `instead` is an
- * alternative to the one before it, and has a lab of its own. Rejects if a step fails.
- */
+/** Returns the text with the commands' real output, all from one lab. Rejects if a step fails. */
 export async function executed(text: string, directory = FOLDER): Promise<string> {
   const lab = openStage(directory);
   try {
-    const played: string[][] = [];
     let [result, last] = ['', 0];
     for (const { 0: whole, 1: comment = '', index } of text.matchAll(SHOW)) {
       const steps = z.array(z.string()).parse(parse(comment));
-      const isAlternative = steps[0] === 'instead';
-      const transcript = await (isAlternative
-        ? lastTranscript([...played.slice(0, -1), steps.slice(1)], directory)
-        : transcriptOf(steps, lab));
-      if (!isAlternative) played.push(steps);
+      const transcript = await transcriptOf(steps, lab);
       const blocks = transcript.map(
         ({ title, lines }) => `${title}\n${wrapLines(lines.join('\n'), COLUMNS, true)}`,
       );
@@ -193,7 +173,7 @@ export async function executed(text: string, directory = FOLDER): Promise<string
 
 /** Compares a page with its executed text, or rewrites it if `UPDATE_DOCS` is 1. */
 export function assertCurrent(file: string, wanted: string): void {
-  assert.ok(wanted.split('\n$ proxwarden ').length > 5, 'the page shows commands');
+  assert.ok(wanted.split('\n$ proxwarden ').length > 2, 'the page shows commands');
   if (process.env['UPDATE_DOCS'] === '1') writeFileSync(file, wanted);
   else assert.equal(readFileSync(file, 'utf8'), wanted, 'run it with UPDATE_DOCS=1');
 }

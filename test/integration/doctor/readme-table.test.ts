@@ -91,9 +91,8 @@ async function row(name: string, plant: (patient: Patient) => void): Promise<str
     facts.at,
   );
   assert.ok(outcome !== undefined, name);
-  const commands = outcome.commands.map((command) => `\`${command}\``).join(', then ');
-  const remedy = outcome.remedy === null ? '' : ` → ${outcome.remedy}`;
-  return `| ${name} | ${outcome.text}${commands === '' ? '' : `: ${commands}`}${remedy} |`;
+  // The restore is the same in every row.
+  return `| ${name} | ${outcome.text.replace(/(; after your confirmation,|, and|:) the backup .* on [\w/]+/, '')} |`;
 }
 
 test('the requirements page shows the predictions of doctor for common setups', async () => {

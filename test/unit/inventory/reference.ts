@@ -49,11 +49,8 @@ function identity({ properties, required }: Node): string {
   return JSON.stringify([properties, required]);
 }
 
-/**
- * Writes a table of the keys in `sample`, and one section for each distinct mapping. Every key that accepts the mapping
- * links to that section.
- */
-export function reference(root: Node, sample: unknown): string {
+/** Writes one section for each distinct mapping. Every key that accepts the mapping links to that section. */
+export function reference(root: Node): string {
   const sections: (readonly [place: string, node: Node])[] = [];
   const places = new Map<string, string>();
   const visit = (key: string, node: Node): void => {
@@ -76,34 +73,12 @@ export function reference(root: Node, sample: unknown): string {
     return `Accepts ${keys.join(', ')}, as described under [\`${outer}\`](#${anchor(outer)}).`;
   };
   return [
-    `## Keys that init writes\n\n${table(keysIn(sample, root), places)}`,
     `## Top level\n\n${table(root, places)}`,
     ...sections.map(([place, node]) => {
       const isNested = place.replace(/\.(NAME|NODE)/, '').includes('.');
       return `${isNested ? '###' : '##'} \`${place}\`\n\n${body(place, node)}`;
     }),
   ].join('\n\n');
-}
-
-/** The innermost keys of an inventory's value, as one mapping whose keys are their paths. */
-function keysIn(value: unknown, schema: Node, at = ''): Node {
-  const node = schema.anyOf?.find((one) => one.properties !== undefined) ?? schema;
-  const parts = Object.entries(z.record(z.string(), z.unknown()).safeParse(value).data ?? {}).map(
-    ([key, inner]) => {
-      const path = at === '' ? key : `${at}.${NAMES[at] ?? key}`;
-      const child = node.properties?.[key] ?? node.additionalProperties;
-      if (typeof child !== 'object') throw new Error(`the schema has no key ${path}`);
-      const nested = keysIn(inner, child, path);
-      const required = node.required?.includes(key) === true ? [path] : [];
-      return Object.keys(nested.properties ?? {}).length > 0
-        ? nested
-        : { properties: { [path]: child }, required };
-    },
-  );
-  return {
-    properties: Object.fromEntries(parts.flatMap((part) => Object.entries(part.properties ?? {}))),
-    required: parts.flatMap((part) => part.required ?? []),
-  };
 }
 
 /** Whether `outer` has every key of `inner`, with the same definition. */
