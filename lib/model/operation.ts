@@ -155,6 +155,8 @@ export const Operation = z.object({
     /** The original's onboot before ProxWarden changed it. */
     onboot: z.boolean().nullable(),
     weStopped: z.boolean(),
+    /** The other copies that their nodes reported as stopped, without autostart, right before the source was stopped. */
+    seenStopped: z.object({ at: z.number(), copies: z.array(Copy) }).optional(),
     guard: z.object({ sid: z.string(), group: z.string() }).nullable(),
     /** A move of the original's config was requested, between these paths below /etc/pve; null: it was not moved. */
     moved: z

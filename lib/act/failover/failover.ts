@@ -7,7 +7,6 @@ import { newerReplicaText, rememberedReplicas } from '../../decide/backups/repli
 import { guestLabel, haSid } from '../../model/cluster/guest-kind.ts';
 import { suspensionGate } from '../../decide/suspensions.ts';
 import { countFailover, failoversWithinDay, failoversWithinHour } from '../../decide/limits.ts';
-import { copyKey } from '../../decide/copies/names.ts';
 import { guardName } from '../../decide/copies/ha-guard.ts';
 import { BlockedError, FailedError, rethrowIfResumable } from '../../util/errors.ts';
 import { counted } from '../../util/text.ts';
@@ -262,9 +261,6 @@ async function retire(context: OperationContext, action: FailoverAction): Promis
       api,
       from,
       `superseded by ${op.container}'s copy made by ${op.id}; it must not be started.`,
-      action.ownVmid === undefined
-        ? undefined
-        : copyKey({ ...action.target, vmid: action.vmid, epoch: action.epoch }, from.cluster),
     );
     return `${guestLabel(from)} on ${from.node} has onboot=0`;
   }

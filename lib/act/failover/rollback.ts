@@ -197,7 +197,7 @@ export async function withdrawCopy(
     // The config was moved, so the rollback cannot continue until that node recovers.
     if (op.data.moved !== null) throw deferredError(context, action, error, `bring ${copy.node} back online`);
     await recordAttempt(context, attempt);
-    return `${guestLabel(copy)} is left on ${copy.node}, which does not respond (${messageOf(error)}); ProxWarden removes it when the node is back online`;
+    return `${guestLabel(copy)} is left on ${copy.node}, which does not respond (${messageOf(error)}); ProxWarden handles it when the node is back online`;
   }
 }
 

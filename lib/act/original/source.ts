@@ -1,4 +1,5 @@
 /** Stops and backs up the source on an online node, and restarts it if the failover is rolled back. */
+import { seenStoppedBy } from '../../decide/proof/journaled.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
 import { targetLabel } from '../../decide/copies/clusters-and-vmids.ts';
@@ -126,7 +127,8 @@ export async function stopToMove(
     // This may be slow, so it comes first. The service may recover meanwhile.
     if (await ensureBackupPossible(context, action)) await look();
     if (await waitForLateBackup(context, action)) await look();
-    await stopGate(context, guest, from);
+    const copies = await stopGate(context, guest, from);
+    if (copies.length > 0) context.op.data.seenStopped = { at: context.runtime.clock.now(), copies };
     const responds = await apis.get(target.cluster)?.nodeAnswers(target.node, { signal, timeoutMs: 3_000 });
     if (responds !== true)
       throw new BlockedError(
@@ -235,6 +237,7 @@ export async function startCurrentCopy(
         guest,
         copy,
         from: null,
+        seenStopped: seenStoppedBy(context.op),
         putBack: ranHere ? () => undefined : undefined,
       }),
     });

@@ -45,7 +45,7 @@ export function identifyOwnVmidOccupant(input: OwnVmidInput): OwnVmidOccupant {
     .filter((copy) => copy.epoch > highest)
     .toSorted((a, b) => b.epoch - a.epoch || b.since - a.since);
   if (latest === undefined) return { is: original, doubt: null };
-  if (detail === undefined && isSameLocation(latest, at)) return { is: latest, doubt: null };
+  if (detail === undefined && isSameLocation(latest, at)) return { is: { ...latest, ...at }, doubt: null };
   if (detail === undefined)
     return {
       is: original,

@@ -2,6 +2,7 @@
  * Applies rule 1 to fresh readings immediately before a start: every other copy is proven not to run, none of the
  * guest's addresses responds, and no original can start automatically later. Pure.
  */
+import { stoppedByJournal, type SeenStopped } from './journaled.ts';
 import { isDeletedFromCopy } from '../../model/cluster/resource-mappings.ts';
 import { parseLineage } from '../../model/copies/lineage.ts';
 import { guestLabel, isHaSidOf } from '../../model/cluster/guest-kind.ts';
@@ -41,6 +42,8 @@ export interface PlannedStart {
    * copy nor from another (each must be proven stopped), but from a proxy or a machine that has taken the address.
    */
   readonly ranHere?: boolean;
+  /** Set for the source of a move that is rolled back. */
+  readonly seenStopped?: SeenStopped;
   /** Until this time (epoch ms) the copy was a standby, so other ProxWarden hosts were free to restore another copy. */
   readonly takenAt?: number | undefined;
 }
@@ -167,7 +170,8 @@ export function hiddenClusterProblems(input: StartInput): string[] {
   if (isLoneRestart(input)) return [];
   const { guest, from, observation, state, now } = input;
   const cached = state.containers[guest.name];
-  return unreachableClusterProblems({ guest, observation, cached, current: from, now });
+  const current = from ?? stoppedByJournal(input)[0] ?? null;
+  return unreachableClusterProblems({ guest, observation, cached, current, now });
 }
 
 /** The checks that got a response from the guest's addresses. */
@@ -207,6 +211,7 @@ export function copyObjections({
 
 function otherCopyObjections(input: StartInput, other: Copy): Objection[] {
   const { guest, copy, inventory, observation, state, now } = input;
+  if (stoppedByJournal(input).some((old) => isSameLocation(old, other))) return [];
   const key = copyName(other, guest.cluster);
   const view = observation.clusters[other.cluster];
   if (view === undefined)

@@ -14,6 +14,7 @@
 - expect not said /pct destroy/
 - unlock 101 by hand
 - cron
+- expect said /pvesm free local:101.vm-101-disk-1.raw/
 - expect exit 0
 - run failback web
 - expect exit 0

@@ -12,3 +12,4 @@ backups:
   - { vmid: 102, age: 4h }
 jobs:
   - { id: nightly, vmids: [101, 102] }
+guestRights: [VM.Config.Disk]

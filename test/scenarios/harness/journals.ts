@@ -70,7 +70,7 @@ export function unlistedTransition(present: string, replacement: string): string
 /** Journals by their text. The rules read each one several times, and most have not changed. */
 const parsed = new Map<string, Operation | undefined>();
 
-function readOperation(path: string): Operation | undefined {
+export function readOperation(path: string): Operation | undefined {
   const text = readFileSync(path, 'utf8');
   if (parsed.size > 200) parsed.clear();
   try {

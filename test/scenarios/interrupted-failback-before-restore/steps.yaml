@@ -4,9 +4,6 @@
 - 'after /POST .nodes.pve3.vzdump/: cut pve1'
 - run failback web
 - cron
-- expect nothing runs of web
-- expect said /proxwarden fence off home.pve1 --yes pve1/
-- run fence off home/pve1 --yes pve1
-- cron
+- expect plug pve1 on
 - expect running web on pve3
 - expect onboot 2000101 on

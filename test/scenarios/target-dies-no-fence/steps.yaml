@@ -1,6 +1,6 @@
 - cron
 - run failover web --planned --to pve2
-- 'after /POST .nodes.pve2.vzdump/: kill pve1'
+- 'before /PUT .nodes.pve1.lxc.101.config/: kill pve1'
 - run failover web --planned --to pve1
 - expect exit 4
 - expect nothing runs of web

@@ -1,7 +1,7 @@
 - cron
 - run failover web --planned --to pve2
 - 'after /POST .nodes.pve1.lxc vmid/: run maintenance begin --node pve1 --for 2h --reason firmware &'
-- 'before /GET .nodes.pve1.tasks.*status/: kill pve1'
+- 'before /PUT .nodes.pve1.lxc.101.config/: kill pve1'
 - run failover web --planned --to pve1
 - expect exit 4
 - expect power pve1 off

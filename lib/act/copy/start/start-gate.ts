@@ -2,6 +2,7 @@
  * Enforces rule 1 at the moment of a start. Reads less than ten seconds old must prove that no other copy is running,
  * that none of the guest's addresses responds, and that no original can start automatically later.
  */
+import { copiesOf } from '../../../decide/copies/find-copies.ts';
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import { mayBeBackupLock } from '../../../model/cluster/backup-lock.ts';
 import { detailOfCopy } from '../../../model/cluster/guest-lookup.ts';
@@ -141,15 +142,15 @@ export function gatedStart(
 }
 
 /**
- * Checks, before a running copy is stopped for a restart or a move, whether it could be started again. Throws
- * BlockedError.
+ * Checks, before a running copy is stopped for a restart or a move, whether it could be started again. Returns
+ * the older copies that their own nodes have just proven to be stopped. Throws BlockedError.
  */
 export async function stopGate(
   context: ActContext,
   guest: ProtectedGuest,
   at: Copy,
   inPlace?: 'restart',
-): Promise<void> {
+): Promise<Copy[]> {
   const seen = await observeGuestFresh(context, guest, { neighbours: true, backups: false });
   const observation = await withOnbootOff(context, guest, seen, null);
   const problems = startProblems({
@@ -166,4 +167,6 @@ export async function stopGate(
     throw new BlockedError(
       `${guest.name}: ${guestLabel(at)} on ${at.node} was not stopped because it would not be allowed to start again: ${problems.join('; ')}`,
     );
+  const { superseded } = copiesOf(guest, seen, context.state.read().containers[guest.name]);
+  return superseded.filter((old) => detailOfCopy(seen, old)?.status === 'stopped');
 }

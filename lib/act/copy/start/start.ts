@@ -1,7 +1,8 @@
 /** Makes the copy take over. It is started, unless the original was stopped. From then on it takes precedence. */
+import { copyKey, copyName } from '../../../decide/copies/names.ts';
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
-import { parseLineage } from '../../../model/copies/lineage.ts';
-import type { FailoverAction } from '../../../model/decision.ts';
+import { parseLineage, withLineage } from '../../../model/copies/lineage.ts';
+import type { Copy, FailoverAction } from '../../../model/decision.ts';
 import {
   BlockedError,
   FailedError,
@@ -25,6 +26,8 @@ import { gatedStart, startGate, MissingEvidenceError } from './start-gate.ts';
 import { repeatFailedReads } from '../../operation/repeat-reads.ts';
 import { waitForBootOrder } from './boot-order.ts';
 import { plannedSource } from '../../../model/copies/copy-source.ts';
+
+const SOURCE_TIMEOUT_MS = 3_000;
 
 /**
  * Starts the copy. Fresh reads prove rule 1, and the lineage line is set to `live` before the start is requested: from
@@ -164,6 +167,29 @@ async function markLive(
   operations.save(op);
   const description = copyNotes(context, copy, action, { phase: 'live', previous: detail.description });
   await setConfig(context, api, copy, { description });
+  if (action.ownVmid !== undefined) await nameSuccessor(context, action.from, copy);
+}
+
+/**
+ * Writes `next` into the source's line. Whoever reads that takes the copy for current, so it must not precede the
+ * copy's own line. It only helps hosts with another state until the copy has a backup, so the start waits neither for a
+ * locked source nor for an unreachable one.
+ */
+async function nameSuccessor(context: OperationContext, from: Copy, copy: AttemptCopy): Promise<void> {
+  const { op, reporter, signal } = context;
+  const options = { signal, timeoutMs: SOURCE_TIMEOUT_MS };
+  try {
+    const api = await quorateApi(context, from.cluster);
+    const { description, lock } = await api.guestDetail(from.node, from.vmid, { ...options, statusMs: 0 });
+    const line = parseLineage(description);
+    if (line === null || lock !== null) return;
+    const named = withLineage(description, { ...line, next: copyKey(copy, from.cluster) });
+    await api.setConfig(from.node, from.vmid, { description: named }, options);
+  } catch (error) {
+    rethrowUnlessStepFailed(error, signal);
+    const text = `the notes of ${copyName(from)} do not name its successor: ${messageOf(error)}`;
+    reporter.report({ kind: 'note', level: 'info', container: op.container, text });
+  }
 }
 
 /**

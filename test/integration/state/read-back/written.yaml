@@ -154,3 +154,4 @@
 'cleanup: release pbs*:backup/ct/*/*-*-*T*:*:*Z': mutual-plug
 'start: wait for boot order': autostart-startup-order
 'start: wait for startup delay': autostart-startup-order
+'reconcile: list disks': failback-own-vmid-node-dies

@@ -1,0 +1,13 @@
+- default output
+- cron
+- run failover web --planned --to pve2
+- cron
+- 'after /POST .nodes.pve2.vzdump/: kill pve1'
+- run failback web
+- expect running web on pve2
+- revive pve1
+- wait 60s
+- cron
+- expect running web on pve2
+- run failback web
+- expect running web on pve1

@@ -1,0 +1,29 @@
+- default output
+- cron
+- run failover web --planned --to pve2
+- cron
+- wait 55s
+- 'after /POST .nodes.pve1.lxc vmid=101/: in 1s: kill pve1'
+- run failback web &
+- cron
+- as b
+- cron
+- as a
+- join
+- expect running web on pve2
+- expect onboot 1000101 on
+- revive pve1
+- wait 60s
+- as b
+- cron
+- expect running web on pve2
+- as a
+- cron
+- expect mail /pct unlock 101/
+- unlock 101 by hand
+- cron 2
+- expect 1 mails of /left vm-101-disk-1 on pve1/
+- run failback web
+- expect exit 0
+- expect running web on pve1
+- expect onboot 101 on
