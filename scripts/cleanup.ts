@@ -2,6 +2,8 @@ import { defineCommand } from '../lib/cli/command.ts';
 import { commonFlags, dryRunFlag } from '../lib/cli/arguments/options.ts';
 import { runCleanup } from '../lib/cli/commands/cleanup.ts';
 
+const toList = (given: string | string[]): string[] => [given].flat().flatMap((list) => list.split(/[\s,]+/));
+
 export const cleanup = defineCommand({
   flags: (y) =>
     dryRunFlag(commonFlags(y))
@@ -27,17 +29,23 @@ export const cleanup = defineCommand({
         default: false,
         describe: "also delete ProxWarden's backups of deleted temporary vmids",
       })
+      .option('accept-loss', {
+        type: 'string',
+        requiresArg: true,
+        coerce: toList,
+        describe: 'the unique data that may be deleted, by name and separated by commas',
+      })
       .option('yes', {
         type: 'string',
         requiresArg: true,
-        coerce: (given: string | string[]) => [given].flat().flatMap((list) => list.split(/[\s,]+/)),
+        coerce: toList,
         describe: 'repeat the names (db,web) or the node to skip the confirmation prompt',
       })
       .example('$0 cleanup dns --dry-run', 'show what would be deleted, and how to inspect it first')
       .example('$0 cleanup dns --yes dns', 'delete the old copies, including the original')
       .example('$0 cleanup --node pve1 --now', 'clean up on the day of the failback')
       .epilogue(
-        'The current copy must pass its checks, have a usable backup and, without --now, be seven days old. This command also removes the protection from the archive that a failback kept of the original. It never deletes the current copy, a backup that a job made, a disk that another copy uses, or a copy that is running, locked, protected or managed by HA.',
+        'The current copy must pass its checks, have a usable backup and, without --now, be seven days old. This command also removes the protection from the archive that a failback kept of the original. It never deletes the current copy, a backup that a job made, a disk that another guest uses, or a copy that is running, locked, protected or managed by HA.',
       ),
   run: (args, invocation) => runCleanup(args, invocation),
 });

@@ -23,6 +23,7 @@ import { Tasks } from './tasks.ts';
 import type { LabOptions } from './types.ts';
 import { Watchdog } from './cluster/watchdog.ts';
 import type { World } from './world.ts';
+import { recordDestruction } from './storage/writes.ts';
 
 /** Returns the world of a lab, filled from its specification. */
 export function createWorld(options: LabOptions): World {
@@ -68,6 +69,7 @@ export function createWorld(options: LabOptions): World {
   const databases = new Databases(world);
   populate(world);
   for (const { name, ip } of spec.nodes) world.lan.set(ip, world.nodes.get(name));
+  world.storages.onRemoval = (disk, node) => recordDestruction(world, disk, node);
   world.cfs.onWrite = () => databases.written();
   core.onChange(() => databases.update());
   databases.update();

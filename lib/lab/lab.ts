@@ -195,8 +195,13 @@ export class Lab implements LabControl {
     | 'archives'
     | 'restores'
     | 'expired'
+    | 'destroyed'
   > {
     return this.#world.storages;
+  }
+
+  rotateTaskLog(node: string): void {
+    this.#world.tasks.rotate(node);
   }
 
   verify(volid: string, result: 'ok' | 'failed'): void {

@@ -64,7 +64,9 @@ interface Running {
 export class Tasks {
   readonly #core: Core;
   readonly #running = new Map<string, Running>();
-  readonly #all: Task[] = [];
+  #all: Task[] = [];
+  /** The tasks in the older of a node's two index files. */
+  readonly #rotated = new WeakSet<Task>();
   readonly #pids = new Map<string, number>();
   /** The tasks that each node's last power loss ended. */
   readonly #lost = new Map<string, readonly Task[]>();
@@ -123,6 +125,14 @@ export class Tasks {
   /** All tasks, newest first. */
   list(): readonly Task[] {
     return this.#all.toReversed();
+  }
+
+  /** Replaces the older index with the newer one (unmeasured), and adds the tasks of two days of a five-minute job. */
+  rotate(node: string): void {
+    this.#all = this.#all.filter((task) => task.node !== node || !this.#rotated.has(task));
+    for (const task of this.#all) if (task.node === node) this.#rotated.add(task);
+    for (let count = 0; count < 500; count += 1)
+      this.spawn(node, 'aptupdate', '', 'root@pam', () => Promise.resolve());
   }
 
   isRunning(task: Task): boolean {

@@ -136,6 +136,8 @@ export const OwnVmid = z.object({
   over: Copy.nullable(),
   /** Absent, also after an earlier version has dropped it: `over` is replaced only if it has no unique data. */
   archive: OriginalArchive.optional(),
+  /** The name of `over` in Proxmox VE, and when it last ran. */
+  about: z.string().optional(),
   /** What an operator has to do after the move. */
   advice: z.array(z.string()).optional(),
 });

@@ -55,6 +55,7 @@ export function copyNotes(
   return composeDescription({
     sentence: `copy of ${op.container} (was ${copyKey(action.from, copy.cluster)}), restored by ${op.id} from ${source}.${mark.kept === true ? ` It is deleted when ${op.container} answers again.` : ''}`,
     line: lineageOf(context, copy, action, mark),
+    isFromBackup: true,
     previous: withInstanceNote(
       previous,
       ownNote(context, copy.cluster, mark.kept === true ? undefined : op.id),

@@ -5,7 +5,6 @@ import {
   protectionLimitProblem,
   testPlaceOf,
   whyArchiveIsStale,
-  type Loss,
 } from '../../decide/leftovers/archive-plan.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
@@ -21,12 +20,13 @@ import { listBackupsViaNodes } from '../../observe/backups/backups.ts';
 import type { ActContext } from '../operation/context.ts';
 import { quorateApi } from '../operation/steps.ts';
 import { backupStoragesIn, backupStoragesText } from '../../model/inventory/backup-storages.ts';
-import { excludedFromBackup } from '../../decide/target/omissions.ts';
+import type { CopyContents } from '../../decide/leftovers/cleanup.ts';
+import type { Loss } from '../../decide/leftovers/unique-data.ts';
 
 export type JournaledArchive = NonNullable<Operation<'failover'>['data']['archive']>;
 
 /** An original and the copy that takes its place, each with its config. */
-export interface Replacement {
+export interface Replacement extends CopyContents {
   readonly guest: ProtectedGuest;
   readonly view: ClusterView;
   readonly original: Copy;
@@ -72,11 +72,11 @@ async function planOn(
 ): Promise<ArchivePlan> {
   const { guest, view, original, config, current } = replacement;
   const api = await quorateApi(context, original.cluster);
-  const [listed, definitions, losses] = await Promise.all([
+  const [listed, definitions] = await Promise.all([
     listBackupsOf(context, original, storage),
     api.inspect.storages({ signal: context.signal }),
-    readLosses(context, replacement, storage),
   ]);
+  const losses = lossesOf({ ...replacement, original: config });
   const definition = definitions.find((each) => each.storage === storage);
   const limit = exists ? null : protectionLimitProblem(storage, definition?.maxProtected, listed);
   if (limit !== null)
@@ -99,27 +99,6 @@ async function planOn(
   if (testOn !== null || definition?.type === 'pbs') return { storage, testOn, losses };
   const what = 'the verification of its archive (no node has free space for a test restore)';
   return { storage, testOn, losses: [...losses, { name: UNVERIFIED, what }] };
-}
-
-/** What an archive on that storage would lack. Throws PveError. */
-export async function readLosses(
-  context: ActContext,
-  { guest, original, config, successor }: Replacement,
-  storage: string,
-): Promise<Loss[]> {
-  const { signal } = context;
-  const { inspect } = await quorateApi(context, original.cluster);
-  const [snapshots, paths] = await Promise.all([
-    inspect.snapshots(original.node, original, { signal }),
-    inspect.excludedPaths(original.node, storage, { signal }),
-  ]);
-  const excluded = original.type === 'qemu' ? [] : excludedFromBackup({ paths, jobs: [] }, original, null);
-  return lossesOf({
-    guest,
-    original: { ...config, excluded },
-    successor,
-    snapshots: snapshots.map(({ name }) => name),
-  });
 }
 
 /** Why the archive does not contain the original as it is now; null: it does. Throws PveError. */

@@ -9,7 +9,7 @@ import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
 import { homeOf } from '../../decide/copies/home.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
 import { copyName } from '../../decide/copies/names.ts';
-import { brokenReplicationAdvice, type Loss } from '../../decide/leftovers/archive-plan.ts';
+import { brokenReplicationAdvice, lossesOf } from '../../decide/leftovers/archive-plan.ts';
 import { haEntryObstacle, whyNotRemovable, type LeftoverInput } from '../../decide/leftovers/cleanup.ts';
 import { BlockedError } from '../../util/errors.ts';
 import { listed } from '../../util/text.ts';
@@ -18,18 +18,19 @@ import { detailOfCopy, guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { UNVERIFIED } from '../../model/copies/kept-archive.ts';
 import type { Gate, Copy, OriginalArchive, OwnVmid } from '../../model/decision.ts';
-import {
-  isArchiveVerified,
-  planArchive,
-  readLosses,
-  whyNotArchived,
-  type Replacement,
-} from './original-facts.ts';
+import { isArchiveVerified, planArchive, whyNotArchived, type Replacement } from './original-facts.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import type { ActContext } from '../operation/context.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import { whyMayHoldUniqueData } from './unique-data.ts';
 import { dataOf } from '../../model/operation.ts';
+import { readContents } from './unique-data.ts';
+import {
+  lossNames,
+  lossText,
+  survivesOverwrite,
+  whyIrreplaceable,
+  type Loss,
+} from '../../decide/leftovers/unique-data.ts';
 
 /** An operator's consent to archive and overwrite an original that may contain unique data. */
 export interface OverwriteConsent {
@@ -103,11 +104,9 @@ async function findWayBack(
       `it is not on the target node ${to.node}`,
       `run \`proxwarden cleanup ${name} --now\` to delete it`,
     );
-  const obstacle = whyNotRemovable(leftoverInput(context, known), over);
-  const replacement = replacementOf(known, over);
-  if (obstacle !== null || replacement === null)
-    return kept(obstacle ?? 'the current copy cannot be read', null);
-  const unique = await whyMayHoldUniqueData(context, known, over);
+  const replacement = await readReplacement(context, known, over);
+  if ('obstacle' in replacement) return kept(replacement.obstacle, null);
+  const unique = whyIrreplaceable(replacement.unique);
   if (unique === null)
     return {
       own: await overwriteOf(context, replacement),
@@ -120,10 +119,11 @@ async function findWayBack(
   const { losses, ...where } = plan;
   const archive = { ...where, acceptedLosses: [...consent.acceptedLosses] };
   const refused = unacceptedLosses(losses, archive);
-  if (refused !== null) {
-    const names = [...new Set(losses.map((loss) => loss.name))].join(',');
-    return kept(refused, `to accept that, run \`proxwarden failback ${name} --accept-loss ${names}\``);
-  }
+  if (refused !== null)
+    return kept(
+      refused,
+      `to accept that, run \`proxwarden failback ${name} --accept-loss ${lossNames(losses)}\``,
+    );
   const lost = losses.length === 0 ? '' : `; accepted losses: ${lossText(losses)}`;
   return {
     own: { ...(await overwriteOf(context, replacement)), archive },
@@ -131,11 +131,23 @@ async function findWayBack(
   };
 }
 
-async function overwriteOf(context: ActContext, { view, original }: Replacement): Promise<OwnVmid> {
+async function overwriteOf(context: ActContext, replacement: Replacement): Promise<OwnVmid> {
+  const { view, original, about } = replacement;
   const api = await quorateApi(context, original.cluster);
   const jobs = view.standalone ? [] : await api.inspect.replicationJobs({ signal: context.signal });
-  const advice = brokenReplicationAdvice(jobs, original);
-  return { over: original, ...(advice.length === 0 ? {} : { advice }) };
+  const advice = [...brokenReplicationAdvice(jobs, original), ...detachedDiskAdvice(replacement)];
+  return { over: original, about, ...(advice.length === 0 ? {} : { advice }) };
+}
+
+function detachedDiskAdvice({ original, config, successor }: Replacement): string[] {
+  const disks = config.mounts
+    .filter(({ kind, key }) => kind === 'volume' && survivesOverwrite(original, key, successor))
+    .map(({ key, source }) => `${key} (${source})`);
+  return disks.length === 0
+    ? []
+    : [
+        `${guestLabel(original)} keeps ${listed(disks, Infinity)} as unused; reattach that under Hardware in Proxmox VE`,
+      ];
 }
 
 /**
@@ -158,28 +170,28 @@ export async function replacesRetiredCopy(
       : over !== null && isSameLocation(i, over) && i.epoch === over.epoch,
   );
   if (old === undefined) return false;
-  const known = { guest, copies, observation };
+  const replacement = await readReplacement(context, { guest, copies, observation }, old);
   const why =
-    whyNotRemovable(leftoverInput(context, known), old) ??
-    (await (archive === undefined || isPlaceholder(old)
-      ? whyMayHoldUniqueData(context, known, old)
-      : whyArchiveFallsShort(context, replacementOf(known, old), archive)));
+    'obstacle' in replacement
+      ? replacement.obstacle
+      : archive === undefined || isPlaceholder(old)
+        ? whyIrreplaceable(replacement.unique)
+        : await whyArchiveFallsShort(context, replacement, archive);
   if (why !== null) throw new BlockedError(`${guest.name}: cannot replace ${copyName(old)}: ${why}`);
   return true;
 }
 
 async function whyArchiveFallsShort(
   context: OperationContext,
-  replacement: Replacement | null,
+  replacement: Replacement,
   plan: OriginalArchive,
 ): Promise<string | null> {
   const { op } = context;
   const archive = dataOf(op, 'failover')?.archive;
-  if (replacement === null) return 'the current copy cannot be read';
   if (archive === undefined || !(isArchiveVerified(op) || plan.acceptedLosses.includes(UNVERIFIED)))
     return 'it has no verified archive';
   return (
-    unacceptedLosses(await readLosses(context, replacement, plan.storage), plan) ??
+    unacceptedLosses(lossesOf({ ...replacement, original: replacement.config }), plan) ??
     (await whyNotArchived(context, replacement.original, archive))
   );
 }
@@ -189,26 +201,26 @@ function unacceptedLosses(losses: readonly Loss[], { acceptedLosses }: OriginalA
   return others.length === 0 ? null : `replacing it would forfeit ${lossText(others)}`;
 }
 
-function lossText(losses: readonly Loss[]): string {
-  return listed(
-    losses.map(({ what }) => what),
-    Infinity,
-  );
-}
-
-function leftoverInput({ inventory, state, runtime }: ActContext, known: Known): LeftoverInput {
-  return { ...known, inventory, state: state.read(), now: runtime.clock.now() };
-}
-
-/** Null: one of the two copies was not read. */
-function replacementOf(
-  { guest, copies: { current }, observation }: Known,
+async function readReplacement(
+  context: ActContext,
+  known: Known,
   original: Copy,
-): Replacement | null {
+): Promise<Replacement | { readonly obstacle: string }> {
+  const { inventory, state, runtime } = context;
+  const { guest, observation } = known;
+  const { current } = known.copies;
+  const obstacle = whyNotRemovable(
+    { ...known, inventory, state: state.read(), now: runtime.clock.now() },
+    original,
+  );
+  if (obstacle !== null) return { obstacle };
   const view = observation.clusters[original.cluster];
   const config = detailOfCopy(observation, original)?.config;
   const successor = current === null ? undefined : detailOfCopy(observation, current)?.config;
-  return view === undefined || config === undefined || current === null || successor === undefined
-    ? null
-    : { guest, view, original, config, current, successor };
+  if (view === undefined || config === undefined || current === null || successor === undefined)
+    return { obstacle: 'the current copy cannot be read' };
+  const contents = await readContents(context, known, original, { isOverwrite: true });
+  return 'obstacle' in contents
+    ? contents
+    : { ...contents, guest, view, original, config, current, successor };
 }

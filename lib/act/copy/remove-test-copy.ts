@@ -11,6 +11,7 @@ import { discardPartialCopy } from './partial-copy.ts';
 import { removeCopy, removePartialVm, type CopyRemoval } from './remove.ts';
 import { readCopy } from './restore/restore-once.ts';
 import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
+import { whyUnstartedIsKept } from '../../decide/leftovers/unique-data.ts';
 
 /** Deletes a stopped copy if the operation created it and nobody has protected it. */
 export async function removeTestCopy(
@@ -28,6 +29,10 @@ export async function removeTestCopy(
       return there.lock === 'create'
         ? discardPartialCopy(context, api, copy)
         : `${guestLabel(copy)} on ${there.node} is kept because this test did not create it`;
+    // What the test itself has written is of no value.
+    const why = whyUnstartedIsKept(there, []);
+    if (why !== null)
+      return (op.data.remains = `${guestLabel(copy)} on ${there.node} is kept because ${why}`);
     if (!there.protection) return null;
     // The archive's own protection is removed before the start.
     if (op.steps.some(({ name, task }) => name === 'start' && task !== null))

@@ -10,7 +10,7 @@ import { isRetired, parseLineage } from '../../model/copies/lineage.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { startedSinceRestore } from '../../pve/replies/guest.ts';
+import { tasksSinceRestore } from '../../pve/replies/guest.ts';
 import { setConfig } from '../operation/read-back.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { runTask, type TaskRequest } from '../operation/task.ts';
@@ -22,6 +22,7 @@ import { keepAsPlaceholder } from './placeholder.ts';
 import { notedAs, warning, type StepNote } from '../../model/step-note.ts';
 import { markCopyRemoved, hasTakenOver } from '../../model/phase.ts';
 import { shellWord } from '../../util/text.ts';
+import { whyUnstartedIsKept } from '../../decide/leftovers/unique-data.ts';
 
 export interface CopyRemoval extends Pick<TaskRequest, 'endsWithNode'> {
   readonly copy: Omit<AttemptCopy, 'epoch'>;
@@ -172,7 +173,7 @@ async function discardByShell(
 
 /** Throws BlockedError if a copy may contain data that its backup does not. */
 async function assertUnused(
-  { op, signal }: OperationContext,
+  { op, guest, signal }: OperationContext,
   api: PveApi,
   there: GuestDetail,
 ): Promise<void> {
@@ -183,12 +184,14 @@ async function assertUnused(
   if (status !== 'stopped')
     throw new BlockedError(`${what} is kept because its status is ${status ?? 'unknown'}`);
   // A manual start does not change the lineage line, so read the node's task list.
-  const started = startedSinceRestore(await api.tasks(node, { vmid, since: 0 }, { signal }), op.data.tested);
-  if (started !== undefined)
-    throw new BlockedError(
-      `${what} is kept because it was started after its restore (${started.user}, ${started.type}) and may contain new data`,
-      { hint: 'destroy it manually if you do not need its data' },
-    );
+  const tasks = tasksSinceRestore(await api.tasks(node, { vmid, since: 0 }, { signal }), op.data.tested);
+  // On the guest's own vmid, the copy stays until a failback overwrites it.
+  const isOverwrite = hasOwnVmid({ guest }, { cluster: api.cluster, vmid });
+  const why = whyUnstartedIsKept(there, tasks, { isOverwrite });
+  if (why !== null)
+    throw new BlockedError(`${what} is kept because ${why}`, {
+      hint: 'destroy it manually if you do not need its data',
+    });
 }
 
 export function hasOwnVmid(

@@ -1,31 +1,99 @@
-/** Determines whether an older copy may contain data that exists nowhere else. */
+/** The fresh reads before an old copy is deleted or overwritten (decide/leftovers/unique-data.ts). */
+import { copyKey } from '../../decide/copies/names.ts';
+import { volumeUseBy, type CopyContents, type LeftoverInput } from '../../decide/leftovers/cleanup.ts';
+import { copyHistory, describeOldCopy, type CopyHistory } from '../../decide/leftovers/copy-history.ts';
+import { uniqueData } from '../../decide/leftovers/unique-data.ts';
+import { excludedFromBackup } from '../../decide/target/omissions.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import { whyNotRedundant } from '../../decide/leftovers/redundant-copies.ts';
-import type { LeftoverInput } from '../../decide/leftovers/cleanup.ts';
-import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import type { ClusterView, GuestDetail } from '../../model/cluster/observation.ts';
+import { storageOf } from '../../model/cluster/volid.ts';
 import type { Copy } from '../../model/decision.ts';
-import { detailOf } from '../../model/cluster/guest-lookup.ts';
+import { backupStoragesIn } from '../../model/inventory/backup-storages.ts';
+import type { PveApi } from '../../pve/api.ts';
+import { isConfigMissing } from '../../pve/http/failure.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { ActContext } from '../operation/context.ts';
 
-/** Why a superseded copy may contain unique data, from a fresh read of its node; null if it contains none. */
-export async function whyMayHoldUniqueData(
-  { apis, signal }: ActContext,
-  { guest, copies, observation }: Pick<LeftoverInput, 'guest' | 'copies' | 'observation'>,
+type Known = Pick<LeftoverInput, 'guest' | 'copies' | 'observation'>;
+
+/** What destroying a superseded copy would cost, or why it must stay whatever an operator accepts. */
+export async function readContents(
+  context: ActContext,
+  known: Known,
   old: Copy,
-): Promise<string | null> {
-  const { cluster, node, vmid } = old;
-  const api = apis.get(cluster);
-  const detail = detailOf(observation.clusters[cluster], old);
-  if (api === undefined || detail === undefined) return `${guestLabel(old)} cannot be read`;
+  { isOverwrite }: { readonly isOverwrite: boolean },
+): Promise<CopyContents | { readonly obstacle: string }> {
+  const { apis, signal } = context;
+  const { guest, copies, observation } = known;
+  const [api, view] = [apis.get(old.cluster), observation.clusters[old.cluster]];
+  const detail = detailOfCopy(observation, old);
+  const successor = copies.current === null ? undefined : detailOfCopy(observation, copies.current);
+  if (api === undefined || view === undefined || detail === undefined)
+    return { obstacle: `${guestLabel(old)} cannot be read` };
+  if (successor === undefined) return { obstacle: 'the current copy cannot be read' };
+  const storages = old.type === 'qemu' ? [] : backupStoragesIn(guest, old.cluster);
+  const storage = view.storages.find((s) => s.node === old.node && storages.includes(s.storage))?.storage;
   try {
-    const [tasks, snapshots] = await Promise.all([
-      api.tasks(node, { vmid, since: 0 }, { signal }),
-      api.inspect.snapshots(node, old, { signal }),
+    const obstacle = await findVolumeUser(context, api, view, detail);
+    if (obstacle !== null) return { obstacle };
+    const [history, snapshots, paths] = await Promise.all([
+      readHistory(context, known, old),
+      api.inspect.snapshots(old.node, old, { signal }),
+      storage === undefined ? [] : api.inspect.excludedPaths(old.node, storage, { signal }),
     ]);
-    const about = { container: guest.name, old, copies, observation, detail };
-    return whyNotRedundant({ ...about, tasks, snapshots: snapshots.map(({ name }) => name) });
+    // A failover may have restored a job's backup. An archive has the paths that only jobs exclude.
+    const { jobs = [] } = view.nodes.find(({ name }) => name === old.node)?.version?.exclusions ?? {};
+    const exclusions = { paths, jobs: isOverwrite || history.kind === 'whole' ? [] : jobs };
+    const excluded = storages.flatMap((id) => excludedFromBackup(exclusions, old, id));
+    const config = { ...detail.config, excluded: [...new Map(excluded.map((e) => [e.path, e])).values()] };
+    return {
+      about: describeOldCopy(old, detail.hostname, history),
+      unique: uniqueData({
+        copy: { ...detail, config },
+        history,
+        snapshots: snapshots.map(({ name }) => name),
+        successor,
+        isOverwrite,
+      }),
+    };
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
-    return messageOf(error);
+    return { obstacle: messageOf(error) };
   }
+}
+
+/** Throws PveError. */
+export async function readHistory(
+  { apis, state, signal }: ActContext,
+  { guest, copies: { current }, observation }: Known,
+  old: Copy,
+): Promise<CopyHistory> {
+  const tasks = await apis.get(old.cluster)?.tasks(old.node, { since: 0 }, { signal });
+  if (current === null || tasks === undefined) return { kind: 'unrelated', lastRun: null };
+  const recorded = state.read().containers[guest.name]?.handovers?.copies[copyKey(old, guest.cluster)];
+  return copyHistory({ container: guest.name, old, current, observation, tasks, recorded });
+}
+
+/** Reads every guest that can reach the copy's volumes, including unprotected ones. Throws PveError. */
+async function findVolumeUser(
+  { signal }: ActContext,
+  api: PveApi,
+  view: ClusterView,
+  old: GuestDetail,
+): Promise<string | null> {
+  const { mounts, unused = [] } = old.config;
+  const own = new Set([...mounts, ...unused].map(({ source }) => storageOf(source)));
+  const isShared = view.storages.some(({ storage, shared }) => shared && own.has(storage));
+  for (const { node, vmid } of view.guests) {
+    if (vmid === old.vmid || (node !== old.node && !isShared)) continue;
+    try {
+      const use = volumeUseBy(await api.guestDetail(node, vmid, { signal, statusMs: 0 }), old.vmid);
+      if (use !== null) return use;
+    } catch (error) {
+      // That guest was deleted after the observation.
+      if (!isConfigMissing(error)) throw error;
+    }
+  }
+  return null;
 }

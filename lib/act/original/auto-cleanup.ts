@@ -1,14 +1,14 @@
-/** For `cleanup: 7d`: automatically removes older copies without unique data (decide/leftovers/redundant-copies.ts). */
-import { cleanupPlan, removableEntries, type CleanupPlan } from '../../decide/leftovers/cleanup.ts';
+/** For `cleanup: 7d`: automatically removes older copies without unique data (decide/leftovers/unique-data.ts). */
+import { removableEntries, type CleanupPlan } from '../../decide/leftovers/cleanup.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { volumeBytes } from '../../model/cluster/guest-config.ts';
 import { formatSize } from '../../util/units.ts';
 import { LockedError, messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { whyMayHoldUniqueData } from '../copy/unique-data.ts';
+import { recordDueHandovers } from './record-handovers.ts';
 import type { ActContext } from '../operation/context.ts';
-import { deleteSupersededCopies, observeForCleanup } from './cleanup.ts';
+import { deleteSupersededCopies, observeForCleanup, planCleanup } from './cleanup.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
 import { staysStopped } from '../../decide/copies/old-copies.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
@@ -26,6 +26,7 @@ export async function removeRedundantCopies(
   held: (name: string) => boolean,
 ): Promise<void> {
   const { inventory, runtime, state, reporter } = context;
+  await recordDueHandovers(context, observation);
   const now = runtime.clock.now();
   const { containers } = state.read();
   const due = Object.values(inventory.guests).find((guest) => {
@@ -51,13 +52,14 @@ export async function removeRedundantCopies(
     if (record !== undefined) record.clearedAt = now;
   });
   try {
-    const plan = await planAutoCleanup(context, due);
+    const terms = { afterMs: due.cleanupMs ?? undefined, accepts: () => false };
+    const plan = await planCleanup(context, await observeForCleanup(context, due), terms);
     const toDelete = removableEntries(plan);
     await remindOfOldCopies(context, due, plan);
     if (toDelete.length > 0)
       await deleteSupersededCopies(context, due, toDelete, {
         reason: 'automatic cleanup of old copies that contain no unique data',
-        plan: planAutoCleanup,
+        terms,
       });
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
@@ -91,16 +93,4 @@ async function remindOfOldCopies(
   const text = `old copies are kept until you delete them: ${copies.join('; ')}. Run \`proxwarden cleanup ${name} --dry-run\` to review them`;
   const title = `${name}: old copies need manual cleanup`;
   reporter.report({ kind: 'note', level: 'warn', container: name, title, text });
-}
-
-/** Plans like a manual `cleanup`, but keeps copies that may contain unique data. */
-async function planAutoCleanup(context: ActContext, guest: ProtectedGuest): Promise<CleanupPlan> {
-  const cleanupInput = await observeForCleanup(context, guest);
-  const { gates, entries } = cleanupPlan({ ...cleanupInput, afterMs: guest.cleanupMs ?? undefined });
-  const checked = entries.map(async (entry) =>
-    entry.stays === null
-      ? { ...entry, stays: await whyMayHoldUniqueData(context, cleanupInput, entry.old) }
-      : entry,
-  );
-  return { gates, entries: await Promise.all(checked) };
 }

@@ -1,6 +1,7 @@
 /** Deletes superseded copies, each with its own step in the journal. decide/leftovers/cleanup.ts decides which ones. */
 import { chooseBackup } from '../../decide/backups/choose.ts';
 import {
+  cleanupPlan,
   removableEntries,
   type CleanupEntry,
   type CleanupInput,
@@ -25,11 +26,18 @@ import { observeGuestFresh, withGuests } from '../operation/observe-fresh.ts';
 import { notedAs, type StepNote } from '../../model/step-note.ts';
 import { releaseKeptArchive, type KeptArchive } from '../backup/kept-archives.ts';
 import { refuseOtherInstance } from '../operation/current-copy.ts';
+import { whyIrreplaceable, type UniqueData } from '../../decide/leftovers/unique-data.ts';
+import { readContents } from '../copy/unique-data.ts';
+import { recordHandovers } from './record-handovers.ts';
+
+export interface CleanupTerms extends Pick<CleanupInput, 'afterMs'> {
+  /** Whether an operator has accepted the loss of this data. */
+  readonly accepts: (data: UniqueData) => boolean;
+}
 
 interface CleanupStrategy {
   readonly reason: string;
-  /** Computes the plan. Called again before each deletion. */
-  readonly plan: (context: ActContext, guest: ProtectedGuest) => Promise<CleanupPlan>;
+  readonly terms: CleanupTerms;
   /** The kept archives to release, and a node that can access each. */
   readonly archives?: readonly KeptArchive[];
 }
@@ -60,6 +68,26 @@ export async function observeForCleanup(context: ActContext, guest: ProtectedGue
   return { guest, copies, verdict, observation, inventory, state, backup, now, replicationJobs };
 }
 
+/** The plan, in which a copy also stays if it has unique data whose loss is not accepted. `only`: the copies to plan. */
+export async function planCleanup(
+  context: ActContext,
+  input: CleanupInput,
+  { afterMs, accepts }: CleanupTerms,
+  only = (_old: Copy): boolean => true,
+): Promise<CleanupPlan> {
+  const { gates, entries } = cleanupPlan({ ...input, afterMs });
+  const checked = entries
+    .filter(({ old }) => only(old))
+    .map(async (entry): Promise<CleanupEntry> => {
+      if (entry.stays !== null || gates.some(({ ok }) => !ok)) return entry;
+      const contents = await readContents(context, input, entry.old, { isOverwrite: false });
+      return 'obstacle' in contents
+        ? { ...entry, stays: contents.obstacle }
+        : { ...entry, contents, stays: whyIrreplaceable(contents.unique.filter((data) => !accepts(data))) };
+    });
+  return { gates, entries: await Promise.all(checked) };
+}
+
 /**
  * Deletes these copies, oldest first, rechecking each, then releases the archives. Throws errors that prevent the
  * operation from starting.
@@ -68,7 +96,7 @@ export async function deleteSupersededCopies(
   context: ActContext,
   guest: ProtectedGuest,
   entries: readonly CleanupEntry[],
-  { reason, plan, archives = [] }: CleanupStrategy,
+  { reason, terms, archives = [] }: CleanupStrategy,
 ): Promise<RemovalResult> {
   return removeEach(context, guest, {
     kind: 'cleanup',
@@ -80,7 +108,7 @@ export async function deleteSupersededCopies(
       .toSorted((a, b) => a.old.epoch - b.old.epoch)
       .map(({ old }) => ({
         name: copyKey(old),
-        run: (own, record) => deleteCopy(own, record, old, plan),
+        run: (own, record) => deleteCopy(own, record, old, terms),
       })),
     last: archives.map(({ node, volid }) => ({
       name: `release ${volid}`,
@@ -126,16 +154,19 @@ async function deleteCopy(
   context: OperationContext,
   record: StepRecord,
   old: Copy,
-  planAgain: CleanupStrategy['plan'],
+  terms: CleanupTerms,
 ): Promise<string> {
   const { guest, op, operations } = context;
   const key = copyKey(old);
   op.data.target = { cluster: old.cluster, node: old.node };
   operations.save(op);
   const release = async (): Promise<string | null> => {
-    const plan = await planAgain(context, guest);
-    if (removableEntries(plan).some((e) => copyKey(e.old) === key)) return null;
-    const entry = plan.entries.find((e) => copyKey(e.old) === key);
+    const seen = await observeForCleanup(context, guest);
+    // This copy's lineage line links the older ones to the current copy.
+    if (seen.copies.superseded.some(({ epoch }) => epoch < old.epoch)) await recordHandovers(context, seen);
+    const plan = await planCleanup(context, seen, terms, (other) => copyKey(other, old.cluster) === key);
+    if (removableEntries(plan).length > 0) return null;
+    const [entry] = plan.entries;
     const gate = plan.gates.find((g) => !g.ok);
     return gate?.evidence ?? entry?.stays ?? 'the copy no longer exists';
   };

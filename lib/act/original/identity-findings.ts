@@ -8,7 +8,7 @@ import { isSameVmid } from '../../decide/copies/clusters-and-vmids.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
-import { composeDescription, withoutLineage, type Lineage } from '../../model/copies/lineage.ts';
+import { composeDescription, DESCRIPTION_MAX, type Lineage } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import { BlockedError } from '../../util/errors.ts';
@@ -100,7 +100,7 @@ function notesWith(line: Lineage, { description }: GuestDetail): string | null {
     line,
     previous: description,
   });
-  return notes.endsWith(withoutLineage(description)) ? notes : null;
+  return notes.length <= DESCRIPTION_MAX ? notes : null;
 }
 
 /** Writes the line that makes a guest the current copy, unless its config has changed since `detail`, and records it. */

@@ -1,12 +1,18 @@
 /** `proxwarden cleanup`: deletes retired copies and releases kept archives, after a confirmation. */
 import { findKeptArchives } from '../../act/backup/kept-archives.ts';
-import { cleanupSummary, deleteSupersededCopies, observeForCleanup } from '../../act/original/cleanup.ts';
+import {
+  cleanupSummary,
+  deleteSupersededCopies,
+  observeForCleanup,
+  planCleanup,
+  type CleanupTerms,
+} from '../../act/original/cleanup.ts';
 import { prompterFor } from '../terminal/prompt.ts';
 import type { Invocation } from '../command.ts';
 import { refuseBusy } from '../../act/operation/running.ts';
 import { printFailure, printOut, toCommandFailure } from '../terminal/print.ts';
 import { requireGuest, withSession, type Session } from '../session.ts';
-import { cleanupPlan, removableEntries } from '../../decide/leftovers/cleanup.ts';
+import { removableEntries, type CleanupEntry } from '../../decide/leftovers/cleanup.ts';
 import {
   BlockedError,
   EXIT,
@@ -31,6 +37,7 @@ import { observe } from '../../observe/observe.ts';
 import { UsageError } from '../arguments/usage-errors.ts';
 import { checkJobCoverage } from '../../act/backup/job-coverage.ts';
 import { cleanUpTemporaryBackups, type TemporaryBackup } from '../temporary-backups.ts';
+import { lossNames } from '../../decide/leftovers/unique-data.ts';
 
 interface CleanupArgs extends CommonArgs {
   readonly dryRun: boolean;
@@ -38,6 +45,7 @@ interface CleanupArgs extends CommonArgs {
   readonly node: string | undefined;
   readonly now: boolean;
   readonly backups: boolean;
+  readonly acceptLoss: readonly string[] | undefined;
   readonly vmid: readonly number[] | undefined;
   readonly yes: readonly string[] | undefined;
 }
@@ -55,6 +63,10 @@ export async function runCleanup(args: CleanupArgs, invocation: Invocation): Pro
     throw new UsageError('missing argument; usage: proxwarden cleanup NAME…, or --node NODE');
   if (names.length > 0 && args.node !== undefined)
     throw new UsageError('--node cannot be combined with guest names');
+  if (args.acceptLoss !== undefined && names.length !== 1)
+    throw new InputError('--accept-loss applies to a single guest', {
+      hint: 'run `proxwarden cleanup NAME --accept-loss …` for each guest',
+    });
   return withSession(args, invocation, { steps: true }, async (session) => {
     const named = names.map((name) => ({ guest: requireGuest(session.inventory, name) }));
     const expected = confirmationOf(names, args.node);
@@ -136,10 +148,13 @@ async function prepare(session: Session, { guest, on }: Selection, args: Cleanup
   const { io } = session.invocation;
   const print = (text: string): void => (args.json ? undefined : printOut(io, text));
   refuseBusy(session, guest);
-  const wait = args.now ? { afterMs: 0 } : {};
+  const terms: CleanupTerms = {
+    afterMs: args.now ? 0 : undefined,
+    // The plan lists what the failover left behind, and the confirmation accepts that.
+    accepts: ({ name, isFailoverLoss }) => isFailoverLoss ?? args.acceptLoss?.includes(name) ?? false,
+  };
   const seen = await observeForCleanup(session, guest);
-  const whole = cleanupPlan({ ...seen, ...wait });
-  const plan = { ...whole, entries: whole.entries.filter(({ old }) => on === undefined || isOn(old, on)) };
+  const plan = await planCleanup(session, seen, terms, (old) => on === undefined || isOn(old, on));
   const rows = cleanupRows(plan, args.vmid ?? []);
   const going = removableEntries(plan).filter((e) => rows.some((r) => r.remove && r.vmid === e.old.vmid));
   const stuck = plan.gates.find((g) => !g.ok);
@@ -151,9 +166,13 @@ async function prepare(session: Session, { guest, on }: Selection, args: Cleanup
   const archives =
     stuck === undefined && on === undefined && (args.vmid?.includes(guest.vmid) ?? true) ? kept : [];
   await session.reporter.end();
-  print(cleanupText(plan, rows, io.columns, archives));
   const hasWork = going.length + archives.length > 0;
   const isClean = !hasWork && rows.length === 0 && (kept.length === 0 || stuck === undefined);
+  // The wait protects old copies and archives, so without any it is no precondition.
+  const gates = plan.gates.filter(({ ok, gate }) => ok || gate !== 'age' || !isClean);
+  print(cleanupText({ ...plan, gates }, rows, io.columns, archives));
+  const advice = acceptAdvice(guest, plan.entries, args);
+  if (hasWork && advice !== undefined) print(`  ${advice}`);
   if (isClean) print(`${guest.name}: no old copies to delete`);
   if (hasWork && args.dryRun) print(`would ${cleanupSummary(guest, going, archives)}`);
   let removed: readonly string[] = [];
@@ -165,13 +184,13 @@ async function prepare(session: Session, { guest, on }: Selection, args: Cleanup
       hasWork || isClean
         ? null
         : new BlockedError(
-            `cannot ${rows.length === 0 ? 'release the kept archive' : 'delete any copy'} of ${guest.name}: ${stuck?.evidence ?? rows[0]?.why ?? ''}`,
-            { hint: stuck?.flip ?? undefined },
+            `cannot ${rows.length === 0 ? 'release the kept archive' : 'delete any copy'} of ${guest.name}: ${stuck?.evidence ?? (rows.find(({ vmid }) => args.vmid?.includes(vmid)) ?? rows[0])?.why ?? ''}`,
+            { hint: stuck?.flip ?? advice },
           ),
     execute: async () => {
       const done = await deleteSupersededCopies(session, guest, going, {
         reason: `requested manually${args.now ? ', without the seven-day wait' : ''}`,
-        plan: async (context) => cleanupPlan({ ...(await observeForCleanup(context, guest)), ...wait }),
+        terms,
         archives,
       });
       removed = done.removed;
@@ -184,8 +203,8 @@ async function prepare(session: Session, { guest, on }: Selection, args: Cleanup
       const isSound = plan.gates.every(({ ok, gate }) => ok || gate === 'age');
       if (!isSound || !(hasWork || args.backups)) return;
       const gone = rows.filter(({ copy, remove }) => (args.dryRun ? remove : removed.includes(copy)));
-      const left = whole.entries
-        .map(({ old }) => old.vmid)
+      const left = seen.copies.superseded
+        .map(({ vmid }) => vmid)
         .filter((vmid) => !gone.some((row) => row.vmid === vmid));
       backups = await cleanUpTemporaryBackups(session, guest, left, args);
     },
@@ -201,6 +220,29 @@ async function prepare(session: Session, { guest, on }: Selection, args: Cleanup
       ...(args.backups ? { backups } : {}),
     }),
   };
+}
+
+/** The command that deletes the copies that stay only because of their data. */
+function acceptAdvice(
+  { name }: ProtectedGuest,
+  entries: readonly CleanupEntry[],
+  { now, vmid, yes }: CleanupArgs,
+): string | undefined {
+  const kept = entries.filter(
+    ({ old, stays, contents }) =>
+      stays !== null && contents !== undefined && (vmid?.includes(old.vmid) ?? true),
+  );
+  if (kept.length === 0) return undefined;
+  const losses = kept
+    .flatMap(({ contents }) => contents?.unique ?? [])
+    .filter((data) => !data.isFailoverLoss);
+  const flags = [
+    ...(now ? ['--now'] : []),
+    `--vmid ${kept.map(({ old }) => old.vmid).join(' ')}`,
+    `--accept-loss ${lossNames(losses)}`,
+    ...(yes === undefined ? [] : [`--yes ${name}`]),
+  ];
+  return `recover the data that you need, then run \`proxwarden cleanup ${name} ${flags.join(' ')}\``;
 }
 
 /** What the operator must repeat. */

@@ -132,7 +132,7 @@ async function confirm(
   if (asker === null || moving.length === 0) return;
   const plans = moving.map(
     ({ container, why, action }) =>
-      `${container}${action?.stopped === undefined ? ' will be down during this move' : ''}:\n  ${why}`,
+      `${container}${action?.stopped === undefined ? ' will be down during this move' : ''}:\n  ${[why, action?.ownVmid?.about ?? []].flat().join('\n  ')}`,
   );
   if (await asker.confirm(`${wrapLines(plans.join('\n'), io.columns)}\nContinue?`)) return;
   const overwrites = moving.some(({ action }) => action?.ownVmid?.archive !== undefined);

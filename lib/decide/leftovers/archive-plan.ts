@@ -1,7 +1,6 @@
 /** Decides whether an archive can take the place of an original that may contain unique data (rule 2). Pure. */
-import { BACKUP_SNAPSHOT } from '../../model/cluster/backup-lock.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
-import { diskContent, guestLabel, isTask } from '../../model/cluster/guest-kind.ts';
+import { diskContent, guestLabel } from '../../model/cluster/guest-kind.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
@@ -12,29 +11,19 @@ import { guestForTarget } from '../copies/clusters-and-vmids.ts';
 import { droppedSettings } from '../copies/dropped-settings.ts';
 import { freeSpaceReserve, requiredDiskBytes, type RestoreContent } from '../target/disk-space.ts';
 import type { ReplicationJob } from '../../model/cluster/replication.ts';
-import { backupOmissions, type Omission } from '../target/omissions.ts';
-
-/** Something that is lost when the original is overwritten. An operator accepts it by its name. */
-export interface Loss {
-  readonly name: string;
-  readonly what: string;
-}
+import type { Loss, UniqueData } from './unique-data.ts';
+import { mayChangeData } from './copy-history.ts';
 
 export interface LossInput {
   readonly guest: ProtectedGuest;
-  /** The original's config, with the paths that its node excludes from backups. */
   readonly original: ArchivedConfig;
   /** The config of the current copy, which takes the original's place. */
   readonly successor: ArchivedConfig;
-  readonly snapshots: readonly string[];
+  readonly unique: readonly UniqueData[];
 }
 
-/** Other omissions are on the node, where an overwrite leaves them. */
-const DELETED_WITH_GUEST: readonly Omission['kind'][] = ['volume', 'detached', 'path'];
-
 /** The original's data that no archive contains, and its settings that only root could restore. */
-export function lossesOf({ guest, original, successor, snapshots }: LossInput): Loss[] {
-  const isVm = original.vm !== undefined;
+export function lossesOf({ guest, original, successor, unique }: LossInput): Loss[] {
   const settings = [
     // The token may insert a CD image again.
     ...droppedSettings(original, successor, guest.failover).filter(
@@ -47,13 +36,7 @@ export function lossesOf({ guest, original, successor, snapshots }: LossInput): 
     ),
   ];
   return [
-    ...snapshots
-      // An interrupted backup leaves its temporary snapshot behind.
-      .filter((name) => isVm || name !== BACKUP_SNAPSHOT)
-      .map((name) => ({ name: `snapshot:${name}`, what: `the snapshot ${name}` })),
-    ...backupOmissions(original)
-      .filter(({ kind }) => DELETED_WITH_GUEST.includes(kind))
-      .map(({ name, key, source }) => ({ name, what: `the data of ${key} (${source})` })),
+    ...unique.filter(({ isArchivable }) => !isArchivable),
     ...[...new Set(settings.map(({ key }) => key))].map((key) => ({
       name: key,
       what: `the setting ${key} (only root can restore it)`,
@@ -133,7 +116,7 @@ export function whyArchiveIsStale({
     return 'the archive has failed its verification on the backup server';
   const dump = tasks.find((task) => task.upid === upid);
   if (dump === undefined) return `the task log of ${original.node} no longer shows whether it was used`;
-  const later = tasks.find((task) => !isTask(task, 'dump') && task.startedAt >= dump.startedAt);
+  const later = tasks.find((task) => mayChangeData(task) && task.startedAt >= dump.startedAt);
   if (later !== undefined) return `${guestLabel(original)} has been used since its archive (${later.type})`;
   const added = config.mounts.find(
     ({ key, source, backup }) =>

@@ -3,7 +3,7 @@
  * deleted unless the current copy is healthy, has its own usable backup, and has been in service for seven days (unless
  * the operator skips that wait).
  */
-import { storageOf } from '../../model/cluster/volid.ts';
+import { ownerOfVolume, storageOf } from '../../model/cluster/volid.ts';
 import { guestLabel, isHaSidOf, guestCommand } from '../../model/cluster/guest-kind.ts';
 import type { Situation } from '../../model/situation.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
@@ -25,6 +25,7 @@ import { identifiersOf, whyLeftAlone } from '../copies/identity.ts';
 import { allCopies } from '../copies/find-copies.ts';
 import { backupStoragesText } from '../../model/inventory/backup-storages.ts';
 import { summarizeRejections } from '../backups/choose.ts';
+import type { UniqueData } from './unique-data.ts';
 
 /** How long the current copy must have been in service. */
 export const CLEANUP_AFTER_MS = 7 * 24 * 3_600_000;
@@ -44,7 +45,16 @@ export interface CleanupInput extends LeftoverInput {
   readonly afterMs?: number | undefined;
 }
 
+/** What a fresh read shows of an old copy. */
+export interface CopyContents {
+  /** Its name in Proxmox VE, and when it last ran. */
+  readonly about: string;
+  readonly unique: readonly UniqueData[];
+}
+
 export interface CleanupEntry {
+  /** Absent: not read, or the copy stays for another reason than its data. */
+  readonly contents?: CopyContents;
   readonly old: Copy;
   /** The copy's own volumes; empty: its config can't be read. */
   readonly disks: readonly Mount[];
@@ -195,8 +205,6 @@ function whyOwnershipUnproven(
     : `no lineage line names ${copyName(old)} as the replaced guest; if it is the original, delete it manually`;
 }
 
-const VOLUME_OWNER = /(?:^|[:/])(?:vm|subvol|basevol|base)-(\d+)-/;
-
 /**
  * Why a deletion would damage another copy: it removes all volumes with the old copy's vmid in their names, and an
  * operator may have attached one of them to the other copy.
@@ -210,10 +218,24 @@ function sharedDiskProblem({ copies, observation }: LeftoverInput, old: Copy): s
       observation.clusters[other.cluster]?.storages.find(
         ({ node, storage }) => node === other.node && storage === storageOf(volid),
       )?.shared === false;
-    const used = (detailOfCopy(observation, other)?.config.mounts ?? []).find(
-      (m) => VOLUME_OWNER.exec(m.source)?.[1] === String(old.vmid) && !isOutOfReach(m.source),
-    );
-    if (used !== undefined) return `${copyName(other)} uses its disk ${used.source} (${used.key})`;
+    const detail = detailOfCopy(observation, other);
+    const use = detail === undefined ? null : volumeUseBy(detail, old.vmid, isOutOfReach);
+    if (use !== null) return use;
   }
   return null;
+}
+
+/** How a guest uses a volume of the vmid `owner`, by its volid or by a path; null: it uses none. */
+export function volumeUseBy(
+  user: GuestDetail,
+  owner: number,
+  isOutOfReach = (_source: string): boolean => false,
+): string | null {
+  const { mounts, devices, raw } = user.config;
+  const used = [
+    ...mounts,
+    ...devices.map(({ key, path }) => ({ key, source: path })),
+    ...raw.map(({ key, value }) => ({ key, source: value })),
+  ].find(({ source }) => ownerOfVolume(source) === owner && !isOutOfReach(source));
+  return used === undefined ? null : `${copyName(user)} uses its disk ${used.source} (${used.key})`;
 }

@@ -54,6 +54,15 @@ export function backupOmissions({ mounts, unused = [], raw, devices, excluded = 
   ];
 }
 
+/** Names the guest's data that no backup contains; empty: backups are complete. */
+export function dataNotInBackup(config: ArchivedConfig): string[] {
+  return [
+    ...backupOmissions(config).map(({ kind, key, source }) => (kind === 'path' ? source : key)),
+    // The backup has the data of such a disk, but the copy gets a volume in its place.
+    ...config.mounts.filter(({ dumped }) => dumped).map(({ key }) => key),
+  ];
+}
+
 /** The rule for every omission: a loss if the inventory accepts it by name, otherwise a blocker. `fix` avoids the loss. */
 export function omissionIssue(
   { name }: Pick<Omission, 'name'>,

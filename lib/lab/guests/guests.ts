@@ -10,6 +10,7 @@ import { Starts } from './starts.ts';
 import { bootDisk, volumeIn } from './vm/vm-disks.ts';
 import type { World } from '../world.ts';
 import { type LabCopy, linkOf, identityOf } from './copy.ts';
+import { recordWrites } from '../storage/writes.ts';
 
 const FIRST_WRITE_MS = 1_000;
 
@@ -146,6 +147,7 @@ export class Guests {
   /** Reports a booting copy to the listeners: now, and again when its services start responding. */
   #announce(copy: LabCopy | undefined): void {
     const { core } = this.#world;
+    if (copy !== undefined) recordWrites(this.#world, copy);
     this.changed();
     core.after(FIRST_WRITE_MS, () => this.stall());
     const { services = [], system } = copy?.disk?.content ?? {};
@@ -166,6 +168,7 @@ export class Guests {
     const copy = this.copy(node, vmid);
     if (copy === undefined) return;
     this.#world.statd.note();
+    recordWrites(this.#world, copy);
     this.#copies.delete(`${node}/${vmid}`);
     if (copy.kind === 'qemu')
       this.#world.locks.cleanUp(node, vmid, () => this.copy(node, vmid) !== undefined);
@@ -183,7 +186,7 @@ export class Guests {
     const bootedAt = copy.state === 'prelaunch' ? this.#world.core.now() : copy.bootedAt;
     this.#copies.set(`${node}/${vmid}`, { ...copy, state, bootedAt });
     this.#world.core.event(`${node}: VM ${vmid} (${copy.hostname}) ${how}`);
-    this.#announce(copy);
+    this.#announce(this.copy(node, vmid));
   }
 
   /** Makes QEMU stop responding, as when its storage is lost. */

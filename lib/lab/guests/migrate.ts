@@ -84,8 +84,8 @@ async function migrate(world: World, worker: Worker, migration: Migration): Prom
     throw error;
   }
   for (const disk of disks) {
-    world.storages.removeDisk(disk.volid, from);
     world.storages.addDisk({ ...disk, node: to });
+    world.storages.removeDisk(disk.volid, from);
   }
   world.statd.note();
   cfs.move(vmid, from, to);

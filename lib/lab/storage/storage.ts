@@ -21,6 +21,19 @@ export interface DiskContent {
   readonly system?: (SystemSpec & { readonly address?: string | undefined }) | undefined;
 }
 
+/** A guest's write to the volume under one key of its config (writes.ts). */
+export interface Write {
+  readonly at: number;
+  readonly vmid: number;
+  readonly hostname: string;
+  readonly key: string;
+  /** Backups of the guest include that volume. */
+  readonly isBackedUp: boolean;
+  /** The guest had no network. */
+  readonly isIsolated: boolean;
+  readonly before: Write | undefined;
+}
+
 export interface Disk {
   readonly volid: string;
   readonly storage: string;
@@ -32,6 +45,9 @@ export interface Disk {
   /** What a new file system takes of a thin pool without any files, once it has run for a while. */
   readonly overheadMiB?: number;
   content: DiskContent;
+  written?: Write | undefined;
+  /** Its key since a restore has detached it. */
+  detachedAs?: string;
 }
 
 export interface Archive {
@@ -60,6 +76,8 @@ export interface Archive {
   /** The guest's firewall file, if it had one. */
   readonly firewall?: string | undefined;
   readonly content: DiskContent;
+  /** By config key: the last write that it contains. */
+  readonly written?: ReadonlyMap<string, Write | undefined>;
 }
 
 const MIB = 1_048_576;
@@ -97,6 +115,9 @@ export class Storages {
   readonly expired = new Set<string>();
   /** The guests that a full thin pool has damaged. */
   readonly harmed: { readonly node: string; readonly storage: string; readonly vmid: number }[] = [];
+  /** The deleted volumes with writes that existed nowhere else, and the user who deleted each. */
+  readonly destroyed: { readonly disk: Disk; readonly writes: readonly Write[]; readonly by: string }[] = [];
+  onRemoval: (disk: Disk, node: string) => void = () => undefined;
   #archives: Archive[] = [];
 
   constructor(core: Core, spec: WorldSpec, shelves: SharedArchives) {
@@ -310,6 +331,7 @@ export class Storages {
   removeDisk(volid: string, node: string): boolean {
     const disk = this.disk(volid, node);
     this.disks = this.disks.filter((candidate) => candidate !== disk);
+    if (disk !== undefined) this.onRemoval(disk, node);
     return disk !== undefined;
   }
 

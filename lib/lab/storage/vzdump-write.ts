@@ -12,6 +12,7 @@ import { TaskAborted, TaskFailure, type Worker } from '../tasks.ts';
 import type { StorageSpec } from '../spec.ts';
 import type { VzdumpRequest } from './vzdump.ts';
 import type { World } from '../world.ts';
+import { backUpWrites } from './writes.ts';
 
 /** The backup of one guest failed. The job continues with the next guest, unless the task was stopped. */
 export class BackupFailure extends Error {
@@ -203,10 +204,11 @@ export function finish(
 }
 
 export function archiveOf(
-  { guests, storages, spec, attached }: World,
+  world: World,
   { node, vmid, hostname, at, storage, disk, request, config }: WriteJob,
   { volid, size, tracker }: Pick<Archive, 'volid' | 'size' | 'tracker'>,
 ): Archive {
+  const { guests, storages, spec, attached } = world;
   return {
     volid,
     storage: storage.id,
@@ -231,6 +233,7 @@ export function archiveOf(
     config: archivedConfig(guests.kindOf(vmid), config),
     firewall: attached.firewalls.get(vmid),
     content: contentOf(disk.content),
+    written: backUpWrites(world, node, vmid, config),
   };
 }
 

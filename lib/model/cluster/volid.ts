@@ -46,3 +46,9 @@ export function vmidOfVolid(volid: string): number | null {
   const [, vmid] = /:(?:backup\/)?(?:(?:ct|vm)\/|.*vzdump-(?:lxc|qemu)-)(\d{1,9})[/-]/.exec(volid) ?? [];
   return vmid === undefined ? null : Number(vmid);
 }
+
+/** The vmid in the name of a guest's volume, or in a path to or into it. A linked clone's name begins with its base. */
+export function ownerOfVolume(source: string): number | null {
+  const last = [...source.matchAll(/(?:^|[:/])(?:vm|subvol|basevol|base)-(\d+)-/g)].at(-1);
+  return last === undefined ? null : Number(last[1]);
+}

@@ -57,8 +57,10 @@ export const Lineage = z.object({
 export type Lineage = z.infer<typeof Lineage>;
 
 const PREFIX = 'proxwarden-lineage:';
-/** PVE accepts 8 KiB of description; the line and the user's own text must fit. */
-const DESCRIPTION_MAX = 8000;
+/** The longest description that PVE accepts. */
+export const DESCRIPTION_MAX = 8192;
+/** Space for lines and fields that are added later. */
+const DESCRIPTION_RESERVE = 400;
 
 /** The tag of guests whose configs are worth reading. It is a hint, never a proof. */
 export const PROXWARDEN_TAG = 'proxwarden';
@@ -133,37 +135,61 @@ export function withLineage(description: string, line: Lineage): string {
 /** Returns the user's own text, without our lines and the sentence above them. */
 export function withoutLineage(description: string): string {
   return description
+    .replace(SUMMARY_ABOVE_LINE, '')
     .split(/\r?\n/)
     .filter(
       (text) =>
         ![PREFIX, STANDBY_PREFIX, ONBOOT_PREFIX, INSTANCE_PREFIX].some((prefix) => hasPrefix(text, prefix)) &&
-        !text.startsWith(SUMMARY_PREFIX),
+        !SUMMARY.test(text),
     )
     .join('\n')
     .trim();
 }
 
 const SUMMARY_PREFIX = 'ProxWarden:';
+const SUMMARY_ABOVE_LINE = new RegExp(
+  `^${SUMMARY_PREFIX} .*(?=[\\r\\n]+(?:${PREFIX}|${STANDBY_PREFIX}))`,
+  'm',
+);
+/** Our sentences, where no line follows. Other text with that prefix is the user's. */
+const SUMMARY =
+  /^ProxWarden: (?:superseded by |copy of \S+ \(was |a standby of |this is the current copy of |.*\bop-\d{8}T|.*\[…\]$)/;
+/** Enough of a sentence for `isRetired`. */
+const SHORT_SUMMARY = 14;
+const SHORTENED = '[Shortened to fit. The previous copy and its backups have the full notes.]';
+
+/** Whether the end of the user's text is missing from these notes. */
+export function isShortened(description: string): boolean {
+  return description.includes(SHORTENED);
+}
 
 /**
  * The description of a copy, a standby or a retired original: a readable sentence, the machine-readable line (if any),
- * then the previous text, truncated to what PVE accepts.
+ * then the user's text. If that is too long, the sentence gives way. The result may still exceed what PVE accepts,
+ * unless `isFromBackup`: that text exists elsewhere, so it is shortened rather than prevent a failover.
  */
 export function composeDescription(parts: {
   sentence: string;
   line: Lineage | Standby | null;
   previous: string;
+  isFromBackup?: boolean;
 }): string {
-  const head = [
-    `${SUMMARY_PREFIX} ${parts.sentence}`,
+  const body = [
     ...(parts.line === null
       ? []
       : ['epoch' in parts.line ? formatLineage(parts.line) : formatStandby(parts.line)]),
     // It may be the claim of the operation that is writing.
     ...parts.previous.split(/\r?\n/).filter((text) => hasPrefix(text, INSTANCE_PREFIX)),
+    withoutLineage(parts.previous),
   ].join('\n\n');
-  const rest = withoutLineage(parts.previous);
-  return rest === '' ? head : `${head}\n\n${rest}`.slice(0, DESCRIPTION_MAX);
+  const below = (sentence: string): string => `${SUMMARY_PREFIX} ${sentence}\n\n${body}`.trimEnd();
+  const limit = DESCRIPTION_MAX - DESCRIPTION_RESERVE;
+  const [full, short] = [below(parts.sentence), below(`${parts.sentence.slice(0, SHORT_SUMMARY)}[…]`)];
+  if (full.length <= limit) return full;
+  if (short.length <= DESCRIPTION_MAX) return short;
+  return body.length <= DESCRIPTION_MAX || parts.isFromBackup !== true
+    ? body
+    : `${short.slice(0, limit).replace(/[\uD800-\uDBFF]$/, '')}\n\n${SHORTENED}`;
 }
 
 /**

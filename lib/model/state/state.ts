@@ -20,6 +20,7 @@ import { Activity } from './activity.ts';
 import { Streak } from './streak.ts';
 import { PairCheck } from '../cluster/pair.ts';
 import type { FenceSuspicion } from '../cluster/fence-status.ts';
+import { Handover } from '../copies/handover.ts';
 
 /**
  * A copy that other guests' operations need not read. Its node has reported its tags and its lineage line (null: an original has
@@ -130,6 +131,8 @@ export const StoredGuestState = z.object({
   running: z.record(z.string(), CachedCopy).default({}),
   /** When the guest's older copies were last checked for removal (`cleanup`). */
   clearedAt: z.number().nullable().default(null),
+  /** By the key of each old copy. Without an entry, the copy may have unique data once its task log is rotated. */
+  handovers: z.object({ readAt: z.number(), copies: z.record(z.string(), Handover) }).optional(),
   /** When copies that only an operator may delete were last reported. */
   keptToldAt: z.number().nullable().default(null),
   /** Backups from before an outage, oldest first; absent: none. */

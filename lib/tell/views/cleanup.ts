@@ -5,6 +5,7 @@ import { copyKey, copyName } from '../../decide/copies/names.ts';
 import { storedKind } from '../../model/cluster/guest-kind.ts';
 import { formatSize } from '../../util/units.ts';
 import { table } from '../formats/tables.ts';
+import { lossText, type Loss } from '../../decide/leftovers/unique-data.ts';
 
 export interface CleanupRow {
   readonly copy: string;
@@ -16,6 +17,9 @@ export interface CleanupRow {
   readonly disks: readonly string[];
   /** The size of its disks according to the config; null if not specified. */
   readonly bytes: number | null;
+  /** Its name in Proxmox VE, and when it last ran. This and the next are null if the copy was not read. */
+  readonly about: string | null;
+  readonly uniqueData: readonly Loss[] | null;
   readonly remove: boolean;
   /** Why the copy stays; null: it is deleted. */
   readonly why: string | null;
@@ -25,7 +29,7 @@ export function cleanupRows(plan: CleanupPlan, only: readonly number[]): Cleanup
   const toDelete = removableEntries(plan);
   const gate = plan.gates.find((g) => !g.ok);
   return plan.entries.map((entry) => {
-    const { old, disks, stays } = entry;
+    const { old, disks, stays, contents } = entry;
     const chosen = only.length === 0 || only.includes(old.vmid);
     const remove = chosen && toDelete.includes(entry);
     return {
@@ -35,6 +39,8 @@ export function cleanupRows(plan: CleanupPlan, only: readonly number[]): Cleanup
       ...storedKind(old),
       disks: disks.map((d) => d.source),
       bytes: volumeBytes({ mounts: [...disks] }),
+      about: contents?.about ?? null,
+      uniqueData: contents?.unique.map(({ name, what }) => ({ name, what })) ?? null,
       remove,
       why: remove ? null : (stays ?? gate?.evidence ?? 'not selected by --vmid'),
     };
@@ -70,9 +76,13 @@ export function cleanupText(
           ),
         ]),
     ...gates,
-    ...rows.flatMap((r) =>
-      r.why === null || gate?.evidence === r.why ? [] : [`  keep  ${copyName(r)}: ${r.why}`],
-    ),
+    ...rows.flatMap((r) => [
+      ...(r.about === null ? [] : [`  ${r.about}`]),
+      ...(r.why === null || gate?.evidence === r.why ? [] : [`  keep  ${copyName(r)}: ${r.why}`]),
+      ...(r.remove && r.uniqueData !== null && r.uniqueData.length > 0
+        ? [`  deleting ${copyName(r)} destroys ${lossText(r.uniqueData)}`]
+        : []),
+    ]),
     // Proxmox VE cannot mount disks of virtual machines.
     ...toDelete.flatMap(({ node, vmid, type }) =>
       type === 'qemu'

@@ -98,3 +98,15 @@ export async function goHome(
   }
   return home;
 }
+
+/** Deletes the remaining old copies, and accepts the losses that `cleanup` names. The advised command must work. */
+export async function cleanUp({ containers }: RandomWorld, stage: Stage, step: Step): Promise<void> {
+  for (const { name } of containers) {
+    if (stage.labs.containers().filter(({ hostname }) => hostname === name).length < 2) continue;
+    await step(`run cleanup ${name} --now --yes ${name}`);
+    const [, advised] = /`proxwarden (cleanup [^`]*--accept-loss [^`]+)`/.exec(stage.log.recent()) ?? [];
+    if (advised === undefined) continue;
+    await step(`run ${advised}`);
+    assert.equal(stage.exit, 0, `9: the advised \`${advised}\` has failed`);
+  }
+}

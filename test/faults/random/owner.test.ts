@@ -7,7 +7,8 @@ import { OWNER_ACTIONS } from '../../scenarios/harness/owner.ts';
 import { WorldFile } from '../../scenarios/harness/world.ts';
 import { CALLS, randomSteps } from './acts.ts';
 import { tellStories } from './stories.ts';
-import { NAMES, randomWorld } from './worlds.ts';
+import { NAMES, randomWorld, type RandomWorld } from './worlds.ts';
+import { parseDocument } from 'yaml';
 
 /** Most actions concern the first guest, so that they meet its failover. */
 const name = fc.constantFrom(NAMES[0], NAMES[0], NAMES[0], ...NAMES);
@@ -36,10 +37,37 @@ const ownerSteps: fc.Arbitrary<string[]> = fc.oneof(
   },
 );
 
+/** In worlds with two guests, each has two more volumes, of which one is in no backup. */
+function withVolumes(drawn: RandomWorld): RandomWorld {
+  const { world, containers } = drawn;
+  if (containers.length !== 2) return drawn;
+  const inventory = parseDocument(drawn.inventory);
+  inventory.setIn(['defaults', 'failover', 'acceptLoss'], ['mp1', 'scsi2']);
+  return {
+    ...drawn,
+    inventory: String(inventory),
+    world: {
+      ...world,
+      containers: world.containers.map((guest) => ({
+        ...guest,
+        config: { mp0: `${volume(guest, 1)},mp=/data,backup=1`, mp1: `${volume(guest, 2)},mp=/photos` },
+      })),
+      vms: world.vms.map((guest) => ({
+        ...guest,
+        config: { scsi1: volume(guest, 1), scsi2: `${volume(guest, 2)},backup=0` },
+      })),
+    },
+  };
+}
+
+function volume({ vmid }: { readonly vmid: number }, index: number): string {
+  return `local:${vmid}/vm-${vmid}-disk-${index}.raw,size=16M`;
+}
+
 tellStories({
   file: import.meta.url,
   title: 'whatever the owner does in Proxmox VE, no invariant is violated',
-  worlds: randomWorld.map((drawn) => {
+  worlds: randomWorld.map(withVolumes).map((drawn) => {
     const { world, containers } = drawn;
     const attach = <T>(guest: T): T => ({ ...guest, pool: 'family', acl: { 'user@pve': 'PVEVMUser' } });
     const jobs = WorldFile.parse({

@@ -6,7 +6,7 @@ import { assertRecovers } from '../../scenarios/harness/recovery.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
 import { isCommand } from './acts.ts';
-import { attachments, goHome, settle } from './aftermath.ts';
+import { attachments, cleanUp, goHome, settle } from './aftermath.ts';
 import { Truth } from './truth.ts';
 import type { RandomWorld } from './worlds.ts';
 
@@ -39,7 +39,9 @@ export function playRandom(world: RandomWorld, steps: readonly string[]): Promis
     if (world.hasOwner === true) await settle(world, stage, step);
     told.held = await assertRecovers(stage, step, meantToRun(world, stage, steps));
     await step('cron 2');
-    if (world.hasOwner === true) told.home = await goHome(world, stage, step, attached);
+    if (world.hasOwner !== true) return;
+    told.home = await goHome(world, stage, step, attached);
+    await cleanUp(world, stage, step);
   });
 }
 
@@ -70,6 +72,7 @@ export async function playStory(
     await carryOut(stage, text);
     await stage.run(stage.settled());
     stage.check();
+    assert.deepEqual(stage.rules.data.violations(), []);
     assertReadable(stage.log.recent(), 'the log');
     truth.after(text, before, lost);
     assert.deepEqual(truth.broken, []);

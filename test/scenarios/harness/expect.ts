@@ -125,6 +125,7 @@ const checks: readonly (readonly [RegExp, Check])[] = [
       ),
   ],
   [/^lock of (\d+) (\S+)$/, async (s, vmid, lock) => assert.equal(await lockOf(s, vmid), lock)],
+  [/^no data destroyed$/, (s) => assert.deepEqual(s.rules.data.violations(), [])],
   [
     /^damaged guests (.+)$/,
     (s, vmids) => assert.equal(s.lab.storages.harmed.map(({ vmid }) => vmid).join(' ') || 'none', vmids),

@@ -16,6 +16,7 @@ import { passes } from './routes.ts';
 import type { Runner } from './runner.ts';
 import { SECRET } from './world.ts';
 import { readQuestions } from '../../../lib/features/phone/state/questions.ts';
+import { DataRule } from './data-rule.ts';
 
 /** Stops of a copy that neither a node failure nor an operator has caused. */
 const HARM = / by (proxwarden@\S+|itself|lxc-stop -k)$| (to be destroyed|for its backup)$/;
@@ -30,6 +31,7 @@ export class Rules {
   harmExpected = false;
   readonly outdatedBoots = new OutdatedBoots();
   readonly owner: OwnerRules;
+  readonly data: DataRule;
   readonly #labs: Labs;
   readonly #network: Network;
   readonly #clock: Clock;
@@ -52,6 +54,7 @@ export class Rules {
   ) {
     this.#labs = labs;
     this.owner = new OwnerRules(labs);
+    this.data = new DataRule(labs);
     this.#network = network;
     this.#clock = clock;
     this.#stateOf = stateOf;
@@ -87,6 +90,7 @@ export class Rules {
     // These calls change nothing, though Proxmox VE takes them as a POST. Only test copies are asked to run programs.
     if (/\/agent\/ping$|\/qemu\/999\d{6}\/agent\/exec$/.test(call)) return;
     const form = new URLSearchParams(request.body);
+    this.data.called(runner.command, call, form, now);
     const isReconcile = () => this.#journals(runner).every(({ kind }) => kind === 'reconcile');
     const breach = this.owner.breach(call, form, { now, isReconcile });
     if (breach !== null) this.#break(`14: ${breach}`);

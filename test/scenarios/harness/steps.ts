@@ -120,6 +120,7 @@ const sentences: readonly Sentence[] = [
     pattern: /^(\S+) reads archives (wrongly|rightly)$/,
     act: (s, node, how) => s.lab.storages.misread(node, how === 'wrongly'),
   },
+  { pattern: /^task log of (\S+) rotates$/, act: (s, node) => s.labs.of(node).rotateTaskLog(node) },
   { pattern: /^kill the next tar on (\S+)$/, act: (s, node) => s.lab.storages.killTar(node) },
   { pattern: /^verify BACKUP\((\d+),(\d+)\) (ok|failed)$/, act: verify },
   { pattern: /^start (\d+(?:@\S+)?) by hand$/, act: (s, which) => byHand(s, which, 'startByHand') },

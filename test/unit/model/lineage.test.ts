@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   composeDescription,
+  isShortened,
   formatLineage,
   lineageMatchesGuest,
   parseLineage,
@@ -93,9 +94,27 @@ test('composing again replaces our text and keeps the operator’s', () => {
 });
 
 test('the line survives a description that is too long for PVE', () => {
-  const description = composeDescription({ sentence: 's', line: lineOf(), previous: 'x'.repeat(20_000) });
+  const description = composeDescription({
+    sentence: 's',
+    line: lineOf(),
+    previous: 'x'.repeat(8_192),
+    isFromBackup: true,
+  });
+  assert.ok(isShortened(description));
   assert.deepEqual(parseLineage(description), lineOf());
   assert.ok(description.length <= 8192);
+});
+
+test("a guest's own notes keep all of the user's text, and one sentence", () => {
+  for (const length of [0, 7_700, 8_100, 8_165]) {
+    const previous = `ProxWarden: ask me first.\n${'x'.repeat(length)}`.trim();
+    const retire = (notes: string): string =>
+      composeDescription({ sentence: 'superseded by CT 1000101 on pve2.', line: null, previous: notes });
+    const notes = retire(previous);
+    assert.equal(withoutLineage(notes), previous);
+    assert.equal(retire(notes), notes);
+    assert.ok(notes.length <= 8_192);
+  }
 });
 
 const good = formatLineage(lineOf());

@@ -5,11 +5,12 @@
 import { guestLabel, isTask } from '../../../model/cluster/guest-kind.ts';
 import type { TaskRecord } from '../../../model/operation.ts';
 import type { PveApi } from '../../../pve/api.ts';
-import { type TaskListEntry, isSuccessStatus, startedSinceRestore } from '../../../pve/replies/guest.ts';
+import { type TaskListEntry, isSuccessStatus, tasksSinceRestore } from '../../../pve/replies/guest.ts';
 import { isExtractionCutShort } from '../../../pve/replies/task-log.ts';
 import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { setConfig } from '../../operation/read-back.ts';
 import type { OperationContext } from '../../operation/steps.ts';
+import { whyUnstartedIsKept } from '../../../decide/leftovers/unique-data.ts';
 
 /** A cause that persists, such as too little memory on the node, would kill every `tar`. */
 const RESTORES_MAX = 3;
@@ -69,7 +70,7 @@ export async function replacesIncompleteCopy(
   const there = await api.guestDetail(node, vmid, { signal });
   const tasks = await api.tasks(node, { vmid, since: 0 }, { signal });
   const isOwn = op.data.incomplete?.upids.includes(lastRestoreIn(tasks)?.upid ?? '') === true;
-  if (!isOwn || there.status !== 'stopped' || startedSinceRestore(tasks) !== undefined)
+  if (!isOwn || there.status !== 'stopped' || whyUnstartedIsKept(there, tasksSinceRestore(tasks)) !== null)
     throw new BlockedError(
       `${guestLabel(there)} on ${node} was used after its incomplete restore, so it is not restored again`,
       { hint: 'destroy it manually if you do not need its data' },

@@ -1,7 +1,6 @@
 /** Restores a copy, and checks that it is ours. For its start see start.ts, for its removal remove.ts. */
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import { lineageMatchesGuest, isRetired, parseLineage } from '../../../model/copies/lineage.ts';
-import { dataNotInBackup } from '../../../decide/leftovers/redundant-copies.ts';
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import type { GuestDetail } from '../../../model/cluster/observation.ts';
 import type { FailoverAction } from '../../../model/decision.ts';
@@ -23,7 +22,7 @@ import { buildRestoreCall } from './restore-call.ts';
 import { runTask } from '../../operation/task.ts';
 import { originOf, planBridges } from '../../../decide/target/bridges.ts';
 import { assertBridges, replacedNets } from './bridges.ts';
-import { excludedFromBackup } from '../../../decide/target/omissions.ts';
+import { dataNotInBackup, excludedFromBackup } from '../../../decide/target/omissions.ts';
 import { prepareNewerRestore } from '../../backup/search-back.ts';
 import { isIncomplete } from './incomplete-restore.ts';
 import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';

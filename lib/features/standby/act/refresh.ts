@@ -141,6 +141,7 @@ async function restore(
   const { op, runtime } = context;
   if (backup.archived === null) throw new FailedError(`the config in ${volid} has not been read`);
   const description = composeDescription({
+    isFromBackup: true,
     sentence: `a standby of ${op.container}, restored from ${volid}. It waits, stopped and without a network, for a failover to start it. Don't start it: then nobody refreshes it any more.`,
     line: {
       container: op.container,

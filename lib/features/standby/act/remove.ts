@@ -1,5 +1,5 @@
 /** Deletes standbys, but only unmodified ones. */
-import { guestLabel, isTask } from '../../../model/cluster/guest-kind.ts';
+import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import { standbyModification } from '../../../decide/standby/modified.ts';
 import type { GuestDetail } from '../../../model/cluster/observation.ts';
 import type { StepRecord } from '../../../model/operation.ts';
@@ -10,6 +10,7 @@ import { removeCopy, type CopyRemoval } from '../../../act/copy/remove.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
 import type { OperationContext, Step } from '../../../act/operation/steps.ts';
 import { notedAs, type StepNote } from '../../../model/step-note.ts';
+import { whyUnstartedIsKept } from '../../../decide/leftovers/unique-data.ts';
 
 /** The step that deletes a standby created by `operation`. Its note gives the result; a modified standby is kept. */
 export function standbyRemovalStep(
@@ -39,23 +40,17 @@ async function remove(
   return found.isChanged ? { note: notedAs(instead).note, result: 'kept' } : instead;
 }
 
-/**
- * Tasks that don't count as modifying a standby: backup jobs include it, its test has to stop it, and an interrupted
- * backup leaves a QEMU process that has to be stopped.
- */
-const HARMLESS_TASKS = ['restore', 'dump', 'destroy', 'shutdown', 'stop'] as const;
-
 async function whyNotRemovable(
   { signal }: ActContext,
   api: PveApi,
-  { node, vmid, standby, protection, lock }: GuestDetail,
+  there: GuestDetail,
   operation: string,
 ): Promise<string | null> {
+  const { node, vmid, standby, protection, lock } = there;
   if (standby?.operation !== operation) return 'it is no longer a standby';
   const why = standbyModification({ standby, protection });
   if (why !== null) return why;
   if (lock !== null) return `it is locked (${lock}) and will be deleted later`;
   const tasks = await api.tasks(node, { vmid, since: 0 }, { signal });
-  const since = tasksSinceRestore(tasks, standby.tested).find((task) => !isTask(task, ...HARMLESS_TASKS));
-  return since === undefined ? null : `it was used after its restore (task ${since.type})`;
+  return whyUnstartedIsKept(there, tasksSinceRestore(tasks, standby.tested));
 }

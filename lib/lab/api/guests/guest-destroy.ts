@@ -2,7 +2,7 @@
 import { parseProperties } from '../../guests/config.ts';
 import { configPath, KINDS, type Kind } from '../../guests/kind.ts';
 import { mountsOf } from '../../guests/container/restore-disks.ts';
-import { drivesOf } from '../../guests/vm/vm-disks.ts';
+import { drivesOf, unusedOf } from '../../guests/vm/vm-disks.ts';
 import { TaskFailure } from '../../tasks.ts';
 import type { Worker } from '../../tasks.ts';
 import { ApiError } from '../http.ts';
@@ -49,7 +49,7 @@ export async function runDestroy({ world, node, params }: Call, worker: Worker, 
         ? `unable to destroy CT ${vmid} - container is running`
         : `VM ${vmid} is running - destroy failed`,
     );
-  for (const [, value] of [...mountsOf(before), ...drivesOf(before)]) {
+  for (const [, value] of [...mountsOf(before), ...drivesOf(before), ...unusedOf(before)]) {
     const volid = parseProperties(value).get('') ?? '';
     if (!/^[^/:]+:(?!iso\/)/.test(volid)) continue;
     if (!storages.removeDisk(volid, node) && kind === 'lxc')

@@ -66,6 +66,7 @@ export async function runRestore(
     for (const volume of plan.volumes) {
       const content = volume.key === 'rootfs' ? archive.content : { ...NOTHING, identity: core.randomHex(8) };
       const disk = makeDisk(world, worker, { ...request, storage: volume.storage }, volume.sizeMiB, content);
+      disk.written = archive.written?.get(volume.key);
       disks.push(disk);
       const options = volume.options === '' ? '' : `,${volume.options}`;
       mounts.set(volume.key, `${disk.volid}${options},size=${formatSize(disk.sizeMiB)}`);

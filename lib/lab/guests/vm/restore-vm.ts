@@ -15,7 +15,7 @@ import { changedConfig, netKeys, parseConfig, parseProperties, sizeMiB } from '.
 import type { GuestConfig } from '../config.ts';
 import { restoredVmConfig, type RestoreVmRequest } from './create-vm.ts';
 import { spawnStart } from '../power.ts';
-import { bootDisk, disksOf, drivesOf, isCdrom, isCloudInit, volumeIn } from './vm-disks.ts';
+import { bootDisk, disksOf, drivesOf, isCdrom, isCloudInit, unusedOf, volumeIn } from './vm-disks.ts';
 import { deviceProblem } from './vm-privileges.ts';
 import { readSnapshot } from './pbs-images.ts';
 import { readFile, type Source } from './vma.ts';
@@ -102,7 +102,7 @@ async function restore(
     newMac: () => core.newMac(),
     newUuid: () => core.newUuid(),
   });
-  await guests.write(node, vmid, config, pid, 'qemu');
+  await guests.write(node, vmid, withSurvivors(world, node, { old, config, made }), pid, 'qemu');
   if (request.pool !== undefined) world.attached.pools.set(vmid, request.pool);
   if (archive.firewall !== undefined) world.attached.firewalls.set(vmid, archive.firewall);
   core.event(`${node}: VM ${vmid} (${config.values.get('name') ?? ''}) restored from ${request.archive}`);
@@ -167,6 +167,7 @@ function makeDrives(
       continue;
     }
     const disk = makeDisk(world, worker, { node, vmid, storage }, value, contentFor(archive, archived, key));
+    disk.written = archive.written?.get(key);
     made.push(disk);
     drives.set(key, value.replace(volumeIn(value), disk.volid));
     if (!isCdrom(value))
@@ -247,4 +248,20 @@ function withMissing(archived: GuestConfig, drives: ReadonlyMap<string, string |
   const missing = [...drives].filter(([, value]) => value === null).map(([key]) => key);
   const lines = missing.map((key) => `${key}: ${archived.values.get(key) ?? ''}\n`);
   return changedConfig(archived, new Map(), `${lines.join('')}${archived.description}`);
+}
+
+/** Adds the old disks that the restore has not replaced as unused disks (Proxmox's source). */
+function withSurvivors(
+  { storages }: World,
+  node: string,
+  { old, config, made }: { old: GuestConfig; config: GuestConfig; made: readonly Disk[] },
+): GuestConfig {
+  const unused = new Map<string, string>();
+  for (const [, value] of [...unusedOf(old), ...disksOf(old)]) {
+    const disk = storages.disk(volumeIn(value), node);
+    if (disk === undefined || made.includes(disk)) continue;
+    disk.detachedAs = `unused${unused.size}`;
+    unused.set(disk.detachedAs, disk.volid);
+  }
+  return changedConfig(config, unused);
 }

@@ -38,6 +38,11 @@ export function disksOf(config: GuestConfig): [string, string][] {
   return drivesOf(config).filter(([, value]) => !isCdrom(value));
 }
 
+/** The detached volumes of a guest of either kind. */
+export function unusedOf({ values }: GuestConfig): [string, string][] {
+  return [...values].filter(([key]) => /^unused\d+$/.test(key));
+}
+
 /** Whether a drive stores UEFI or TPM state. */
 export function isFirmware(key: string): boolean {
   return key === 'efidisk0' || key === 'tpmstate0';

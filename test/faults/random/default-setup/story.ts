@@ -61,6 +61,7 @@ export async function playStory(story: Story): Promise<{ faults: string[]; log: 
       await home.minutes(1);
     }
     home.stage.check();
+    for (const violation of home.stage.rules.data.violations()) home.expect(false, violation);
   } catch (error) {
     home.expect(false, error instanceof Error ? error.message : String(error));
   }

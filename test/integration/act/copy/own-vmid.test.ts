@@ -78,7 +78,7 @@ const ANOTHER: readonly (readonly [string, RegExp, (w: World, bench: ActBench) =
   ],
   [
     'the original has been started since',
-    /has been used or changed since its backup \(vzstart\)/,
+    /changes since it was replaced \(task vzstart\)/,
     (_, { api }) => {
       const started = { ...DUMP, upid: 'UPID:pve1:start', type: 'vzstart', startedAt: NOW - HOUR };
       api.tasks = () => Promise.resolve([DUMP, started]);

@@ -155,3 +155,4 @@
 'start: wait for boot order': autostart-startup-order
 'start: wait for startup delay': autostart-startup-order
 'reconcile: list disks': failback-own-vmid-node-dies
+'cleanup: release nas:backup/vzdump-qemu-*-*_*_*-*_*_*.vma.zst': unique-volume-vm

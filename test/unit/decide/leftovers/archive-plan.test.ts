@@ -11,6 +11,7 @@ import {
 import type { ArchivedConfig, Mount } from '../../../../lib/model/cluster/guest-config.ts';
 import { at, backupOf, configOf } from '../parts.ts';
 import { world } from '../world.ts';
+import { uniqueData } from '../../../../lib/decide/leftovers/unique-data.ts';
 
 const GIB = 1024 ** 3;
 
@@ -28,7 +29,12 @@ function lossNames(original: Partial<ArchivedConfig>, snapshots: string[] = [], 
     guest: world().container('dns'),
     original: { ...PLAIN, ...original },
     successor,
-    snapshots,
+    unique: uniqueData({
+      copy: { vmid: 101, description: '', config: { ...PLAIN, ...original } },
+      history: { kind: 'partial' },
+      snapshots,
+      isOverwrite: true,
+    }),
   };
   return lossesOf(input).map(({ name }) => name);
 }

@@ -1,0 +1,144 @@
+/**
+ * Determines whether the current copy has an old copy's data, and whether the old copy was used afterwards. The evidence
+ * is the lineage, the task log of the old copy's node, and what the state has recorded of both. Pure.
+ */
+import { isTask } from '../../model/cluster/guest-kind.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { Handover, LastRun } from '../../model/copies/handover.ts';
+import { lineageMatchesGuest, type Lineage } from '../../model/copies/lineage.ts';
+import type { Copy } from '../../model/decision.ts';
+import { formatStamp } from '../../util/units.ts';
+import { isSameVmid } from '../copies/clusters-and-vmids.ts';
+import { tookOverFrom } from '../copies/find-copies.ts';
+import { copyName } from '../copies/names.ts';
+
+interface Task {
+  readonly type: string;
+  /** The vmid, for a guest's task. */
+  readonly id: string;
+  readonly startedAt: number;
+  readonly endedAt: number | null;
+}
+
+export interface HistoryInput {
+  readonly container: string;
+  readonly old: Copy;
+  readonly current: Copy;
+  readonly observation: Observation;
+  /** The whole task log of the old copy's node. */
+  readonly tasks: readonly Task[];
+  readonly recorded: Handover | undefined;
+}
+
+/** `unrelated`: the current copy is not known to descend from the old one. `forgotten`: the task log has a gap. */
+export type CopyHistory =
+  | Handover
+  | { readonly kind: 'unrelated' | 'forgotten'; readonly lastRun: LastRun | null };
+
+/** A rotation of the task log keeps at least 50 kB (Proxmox's source), so a shorter log is complete. */
+const MIN_ROTATED_TASKS = 100;
+
+export function copyHistory(input: HistoryInput): CopyHistory {
+  const { old, current, tasks, recorded } = input;
+  const own = tasks.filter(({ id }) => id === String(old.vmid)).toSorted((a, b) => b.startedAt - a.startedAt);
+  const next = successorOf(input, old);
+  const line = next !== null && leadsToCurrent(input, next) ? next : null;
+  const earlier = recorded !== undefined && leadsToCurrent(input, recorded.heir) ? recorded : undefined;
+  const found =
+    handoverInLog(input, own, line) ?? (earlier && reachesBack(tasks, earlier.seenUntil) ? earlier : null);
+  const logged = lastRunIn(own) ?? recorded?.lastRun ?? null;
+  if (found === null) {
+    const isRelated = line !== null || earlier !== undefined || old.phase === 'restored';
+    return { kind: isRelated ? 'forgotten' : 'unrelated', lastRun: logged };
+  }
+  const { kind, at } = found;
+  const usedBy = found.usedBy ?? own.findLast((task) => task.startedAt > at && mayChangeData(task))?.type;
+  // A node failure leaves no task that stops the copy.
+  const hasFailed = kind === 'partial' && usedBy === undefined && logged?.event !== 'stop';
+  const { cluster, node, vmid, epoch } = current;
+  return {
+    kind,
+    at,
+    ...(usedBy === undefined ? {} : { usedBy }),
+    seenUntil: Math.max(0, ...tasks.map(({ startedAt }) => startedAt)),
+    heir: { cluster, node, vmid, epoch },
+    lastRun: hasFailed ? { event: 'failover', at } : logged,
+  };
+}
+
+/** A request to the HA manager changes nothing itself: a start that follows has a separate task. */
+export function mayChangeData(task: { readonly type: string }): boolean {
+  return !['hastart', 'hastop', 'vncproxy'].includes(task.type) && !isTask(task, 'dump', 'destroy');
+}
+
+/** Null: there was no handover, or the log begins later. `own`: the old copy's tasks, newest first. */
+function handoverInLog(
+  { old, tasks }: HistoryInput,
+  own: readonly Task[],
+  next: Lineage | null,
+): Pick<Handover, 'kind' | 'at' | 'usedBy'> | null {
+  if (old.phase === 'restored') {
+    const restore = own.find((task) => isTask(task, 'restore'));
+    return restore === undefined ? null : { kind: 'unstarted', at: restore.startedAt };
+  }
+  if (next === null) return null;
+  if (next.whole !== 'yes') return reachesBack(tasks, next.at) ? { kind: 'partial', at: next.at } : null;
+  const dump = own.find((task) => isTask(task, 'dump') && task.startedAt <= next.at);
+  return dump === undefined ? null : { kind: 'whole', at: dump.startedAt };
+}
+
+/** Whether the log has every task since that time. A node drops the tasks that ended first. */
+function reachesBack(tasks: readonly Task[], since: number): boolean {
+  return (
+    (tasks.length > 0 && tasks.length < MIN_ROTATED_TASKS) ||
+    tasks.some(({ endedAt }) => endedAt !== null && endedAt <= since)
+  );
+}
+
+function lastRunIn(own: readonly Task[]): LastRun | null {
+  const last = own.find((task) => isTask(task, 'start', 'reboot', 'resume', 'stop', 'shutdown', 'suspend'));
+  if (last === undefined) return null;
+  const at = last.endedAt ?? last.startedAt;
+  return { event: isTask(last, 'start', 'reboot', 'resume') ? 'start' : 'stop', at };
+}
+
+/** Whether this is the current copy, or each copy since was restored from a backup of the one before. */
+function leadsToCurrent(input: HistoryInput, from: Handover['heir']): boolean {
+  const { current } = input;
+  if (from.epoch === current.epoch) return isSameVmid(from, current);
+  const next = successorOf(input, from);
+  return next !== null && leadsToCurrent(input, next);
+}
+
+/** The line of the one copy that was restored to replace this one; null: there is none, or there are several. */
+function successorOf(
+  { container, observation: { clusters, backups } }: HistoryInput,
+  old: Handover['heir'],
+): Lineage | null {
+  const isNext = (line: Lineage): boolean => line.container === container && tookOverFrom(line, old);
+  const [next, second] = Object.values(clusters).flatMap(({ cluster, lineages }) =>
+    lineages.flatMap(({ node, vmid, line }) =>
+      lineageMatchesGuest(line, { cluster, node, vmid }) && isNext(line) ? [line] : [],
+    ),
+  );
+  // A copy that was deleted for a failback is known only from its backups.
+  const line = next ?? backups.flatMap(({ archived }) => archived?.lineage ?? []).find(isNext);
+  // An adopted or reinstated guest supersedes a copy without getting any of its data.
+  const isRestored = line?.phase === 'live' && line.was === undefined && line.adopted === undefined;
+  return isRestored && second === undefined ? line : null;
+}
+
+const RUN_TEXTS: Readonly<Record<LastRun['event'], string>> = {
+  start: 'was last started at',
+  stop: 'last ran at',
+  failover: 'last ran before its failover at',
+};
+
+/** What lets an operator recognize a copy before it is destroyed. `hostname`: its name in Proxmox VE. */
+export function describeOldCopy(old: Copy, hostname: string, { lastRun }: CopyHistory): string {
+  const ran =
+    lastRun === null
+      ? 'the task log does not show when it last ran'
+      : `${RUN_TEXTS[lastRun.event]} ${formatStamp(lastRun.at).slice(0, -3)}`;
+  return `${copyName(old)} ${hostname === '' ? 'has no name' : `is named ${hostname}`}, and ${ran}`;
+}

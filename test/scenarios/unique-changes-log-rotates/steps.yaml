@@ -1,0 +1,26 @@
+- default output
+- cron
+- run failover web --planned --to pve2
+- run failover web --planned --to pve3
+- two copies may run
+- start 1000101 by hand
+- cron
+- task log of pve1 rotates
+- task log of pve2 rotates
+- wait 56h
+- run backup web
+- cron
+- task log of pve1 rotates
+- task log of pve2 rotates
+- wait 56h
+- run backup web
+- cron
+- task log of pve1 rotates
+- task log of pve2 rotates
+- wait 56h
+- run backup web
+- cron
+- expect no vmid 101
+- expect vmid 1000101 on pve2
+- expect said /task vzstart/
+- expect no data destroyed

@@ -1,0 +1,27 @@
+- default output
+- cron
+- kill pve1
+- cron 4
+- revive pve1
+- wait 60s
+- cron 2
+- stop 1000101 by hand
+- start 101 by hand
+- wait 1h
+- stop 101 by hand
+- start 1000101 by hand
+- wait 20s
+- run cleanup web --now --yes web
+- expect exit 4
+- expect said /--accept-loss changes:101/
+- stop 1000101 by hand
+- start 101 by hand
+- wait 20s
+- run adopt web 101
+- run backup web
+- run cleanup web --now --yes web
+- expect exit 4
+- expect vmid 1000101 on pve2
+- run cleanup web --now --vmid 1000101 --accept-loss changes:1000101 --yes web
+- expect no vmid 1000101
+- expect no data destroyed

@@ -1,0 +1,14 @@
+- default output
+- cron
+- kill pve1
+- cron 4
+- revive pve1
+- wait 60s
+- cron 2
+- run failback web --original-vmid --yes
+- expect said /CT 105 on pve1 uses its disk/
+- expect 0 calls of /force=1/
+- run cleanup web --now --accept-loss mp0 --yes web
+- expect vmid 101 on pve1
+- expect no vmid 1000101
+- expect no data destroyed

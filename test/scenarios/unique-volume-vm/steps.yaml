@@ -1,0 +1,18 @@
+- default output
+- cron
+- kill pve1
+- cron 4
+- revive pve1
+- wait 60s
+- cron 2
+- answer yes
+- run failback web
+- expect exit 0
+- expect said /is named web, and last ran before its failover/
+- expect said /keeps scsi1/
+- expect 1 calls of /force=1/
+- run failover web --planned --to pve3
+- run cleanup web --now --yes web
+- expect said /--accept-loss unused0/
+- expect vmid 101 on pve1
+- expect no data destroyed

@@ -1,0 +1,20 @@
+- default output
+- cron
+- kill pve1
+- cron 4
+- revive pve1
+- wait 60s
+- cron 2
+- run cleanup web --now --yes web
+- expect exit 4
+- expect said /cleanup web --now --vmid 101 --accept-loss mp0 --yes web/
+- run cleanup web --now --accept-loss mp1 --yes web
+- expect vmid 101 on pve1
+- run cleanup --node pve1 --accept-loss mp0
+- expect exit 2
+- run cleanup web --now --vmid 101 --accept-loss mp0 --yes web
+- expect no vmid 101
+- run cleanup web --backups --yes web
+- expect exit 0
+- expect not said /FAIL/
+- expect no data destroyed
