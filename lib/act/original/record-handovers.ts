@@ -33,22 +33,22 @@ export async function recordHandovers(
   { guest, copies, observation }: Pick<LeftoverInput, 'guest' | 'copies' | 'observation'>,
 ): Promise<void> {
   const { runtime, state, reporter, signal } = context;
-    const found: Record<string, Handover> = {};
-    for (const old of copies.superseded) {
-      const key = copyKey(old, guest.cluster);
-      const before = state.read().containers[guest.name]?.handovers?.copies[key];
-      if (before !== undefined) found[key] = before;
-      if (!apiResponds(observation.clusters[old.cluster], old.node)) continue;
-      try {
-        const history = await readHistory(context, { guest, copies, observation }, old);
-        if ('seenUntil' in history) found[key] = history;
-      } catch (error) {
-        rethrowUnlessRequestFailed(error, signal);
-        reporter.report({ kind: 'note', level: 'debug', container: guest.name, text: messageOf(error) });
-      }
+  const found: Record<string, Handover> = {};
+  for (const old of copies.superseded) {
+    const key = copyKey(old, guest.cluster);
+    const before = state.read().containers[guest.name]?.handovers?.copies[key];
+    if (before !== undefined) found[key] = before;
+    if (!apiResponds(observation.clusters[old.cluster], old.node)) continue;
+    try {
+      const history = await readHistory(context, { guest, copies, observation }, old);
+      if ('seenUntil' in history) found[key] = history;
+    } catch (error) {
+      rethrowUnlessRequestFailed(error, signal);
+      reporter.report({ kind: 'note', level: 'debug', container: guest.name, text: messageOf(error) });
     }
-    await state.update((s) => {
-      const own = s.containers[guest.name];
-      if (own !== undefined) own.handovers = { readAt: runtime.clock.now(), copies: found };
-    });
+  }
+  await state.update((s) => {
+    const own = s.containers[guest.name];
+    if (own !== undefined) own.handovers = { readAt: runtime.clock.now(), copies: found };
+  });
 }

@@ -8,6 +8,7 @@ import type { ArchivedConfig } from '../../../../lib/model/cluster/guest-config.
 import type { ClusterView } from '../../../../lib/model/cluster/observation.ts';
 import { archivedOf, backupOf, configOf, NOW } from '../parts.ts';
 import { world, type World } from '../world.ts';
+import type { Draft } from '../../../draft.ts';
 
 const HOUR = 3_600_000;
 const DISK = {
@@ -23,7 +24,7 @@ const DISK = {
 /** CT 101 was stopped, backed up and restored as 1000101, and that one as 2000101. */
 function moved(
   whole: readonly ('yes' | undefined)[] = ['yes', 'yes'],
-  change: (lines: ClusterView['lineages'], w: World) => unknown = () => undefined,
+  change: (lines: Draft<ClusterView>['lineages'], w: World) => unknown = () => undefined,
 ) {
   const w = world().stops('pve1', 101);
   w.copy({ epoch: 1, node: 'pve2', at: NOW - 9 * HOUR, whole: whole[0] }, 'stopped');
@@ -51,7 +52,7 @@ function rotated(hoursAgo: number) {
   return Array.from({ length: 500 }, (_, n) => task('vzdump', hoursAgo - n / 250, ''));
 }
 
-function contents(config: Partial<ArchivedConfig> = {}) {
+function contents(config: Partial<Draft<ArchivedConfig>> = {}) {
   return { vmid: 101, description: '', config: configOf({ mounts: [DISK], ...config }) };
 }
 
@@ -156,7 +157,7 @@ for (const [what, change, goes] of successors)
     assert.equal(names(moved(undefined, change)), goes ? '' : 'changes:101');
   });
 
-function secondOf({ line }: ClusterView['lineages'][number]): ClusterView['lineages'][number] {
+function secondOf({ line }: Draft<ClusterView>['lineages'][number]): Draft<ClusterView>['lineages'][number] {
   return { node: 'pve3', vmid: 3_000_101, line: { ...line, node: 'pve3', vmid: 3_000_101 } };
 }
 
