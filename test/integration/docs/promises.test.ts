@@ -88,6 +88,25 @@ const NOTIFIED: Readonly<Record<string, readonly [readonly Step[], RegExp, Setup
     [...FAILED_OVER, 'stop 1000102 by hand', 'start 102 by hand', 'cron 2', 'expect running db on pve2'],
     /proxwarden adopt db 102/,
   ],
+  'an old copy of a guest that is only observed': [
+    [
+      ...FAILED_OVER,
+      edit(/^ +vmid: 102.*\n/m, '$&    mode: observe\n'),
+      'two copies may run',
+      'start 102 by hand',
+      'cron 2',
+    ],
+    /CT 102 on pve2 is an old copy .* is running/,
+  ],
+  'a check that has never passed': [
+    [edit(/10\.0\.0\.101/g, '10.0.0.201'), 'cron 4', 'expect running web on pve1'],
+    /web.*requires action/,
+  ],
+  'a failed guest whose own instance does not run': [
+    ['break web', 'as pve2', 'cron 17', 'expect copies web 1'],
+    /web.*ProxWarden on pve1/s,
+    'mutual',
+  ],
   'a disconnected node, whose guest is not started elsewhere': [
     ['cut pve2', 'cron 4', 'wait 1h', 'cron', 'expect copies db 1'],
     /pve2 is down/,
