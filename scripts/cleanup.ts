@@ -1,8 +1,6 @@
 import { defineCommand } from '../lib/cli/command.ts';
-import { commonFlags, dryRunFlag } from '../lib/cli/arguments/options.ts';
+import { commonFlags, dryRunFlag, toList } from '../lib/cli/arguments/options.ts';
 import { runCleanup } from '../lib/cli/commands/cleanup.ts';
-
-const toList = (given: string | string[]): string[] => [given].flat().flatMap((list) => list.split(/[\s,]+/));
 
 export const cleanup = defineCommand({
   flags: (y) =>

@@ -81,3 +81,8 @@ export function requesterFlags<T>(yargs: Argv<T>) {
       describe: 'record this name in the journal, instead of your user name',
     });
 }
+
+/** The words of a flag that takes a list, and may be repeated. */
+export function toList(given: string | string[]): string[] {
+  return [given].flat().flatMap((list) => list.split(/[\s,]+/));
+}

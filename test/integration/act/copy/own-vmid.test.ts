@@ -31,7 +31,8 @@ async function homeward(
   const bench = new ActBench(t, { home });
   bench.api.tasks = () => Promise.resolve([DUMP]);
   const w = world().entry('dns', { home }).stops('pve1', 101).copy({ at: MOVED_AT, whole: 'yes' });
-  w.changeDetail('pve2', 1_000_101, { config: configOf({ mounts: [] }) });
+  const mounts = configOf().mounts.map((mount) => ({ ...mount, source: 'local:vm-1000101-disk-0' }));
+  w.changeDetail('pve2', 1_000_101, { config: configOf({ mounts }) });
   change(w, bench);
   const found = await bench.run(
     decideOwnVmid(
