@@ -37,7 +37,7 @@ test('a `describe` contains its tests, and the file exits after its `after` hook
   ];
   writeFileSync(file, lines.join('\n'));
   const { PATH, NODE_OPTIONS } = process.env;
-  const { status, stdout } = spawnSync(process.execPath, [file], {
+  const { status, stdout } = spawnSync(process.execPath, ['--test-reporter=tap', file], {
     env: { PATH, NODE_OPTIONS },
     encoding: 'utf8',
     timeout: 20_000,
