@@ -1,7 +1,7 @@
 import { defineCommand } from '../lib/cli/command.ts';
 import { commonFlags, dryRunFlag, guestFilterFlags } from '../lib/cli/arguments/options.ts';
 import { runCheckAndFailover } from '../lib/cli/commands/check-and-failover.ts';
-import { RUN_FEATURES } from '../lib/features/each-run.ts';
+import { HOUSEKEEPING } from '../lib/features/each-run.ts';
 
 export const checkAndFailover = defineCommand({
   flags: (y) =>
@@ -9,8 +9,9 @@ export const checkAndFailover = defineCommand({
       .option('detach', {
         type: 'boolean',
         default: false,
-        describe: 'run operations in background processes (for CI, or a systemd unit with KillMode=process)',
+        describe: 'run operations in a background process (for CI, or a systemd unit with KillMode=process)',
       })
+      .option('worker', { type: 'boolean', hidden: true })
       .option('for', {
         type: 'string',
         requiresArg: true,
@@ -40,5 +41,5 @@ export const checkAndFailover = defineCommand({
         '* * * * * proxwarden check-and-failover --quiet --for 55s',
         'poll six times a minute, with `interval: 10s` in the inventory',
       ),
-  run: (args, invocation) => runCheckAndFailover(args, invocation, RUN_FEATURES),
+  run: (args, invocation) => runCheckAndFailover(args, invocation, HOUSEKEEPING),
 });

@@ -1,195 +1,56 @@
-/**
- * Performs one run of check-and-failover: resume → reconcile → check → decide → failover. Cron runs it every minute.
- */
+/** The stages of a run of check-and-failover. cli/run/run-once.ts puts them in order. */
 import { inventoryGate, maintenanceGate, pauseGate } from '../decide/suspensions.ts';
 import { decide, sharedAssess } from '../decide/decide.ts';
 import { withoutSurvivorGuests } from '../decide/nodes/two-node.ts';
 import type { Observation } from '../model/cluster/observation.ts';
 import type { Decision, Gate } from '../model/decision.ts';
-import {
-  LockedError,
-  messageOf,
-  DeferredError,
-  rethrowUnlessExpected,
-  type ProxwardenError,
-} from '../util/errors.ts';
 import { observe } from '../observe/observe.ts';
 import { addPartialObservation, writeObservation } from '../state/observation.ts';
 import type { State } from '../model/state/state.ts';
-import type { Operation } from '../model/operation.ts';
-import { executeDecisions, reportOtherOutcomes } from './run/batch.ts';
+import { executeDecisions } from './run/batch.ts';
+import type { Executor, RunOperations } from './run/operations.ts';
 import { busyGuests } from './operation/running.ts';
 import type { ActContext } from './operation/context.ts';
-import { checkJobCoverage } from './backup/job-coverage.ts';
 import { protectPreOutageBackups } from './backup/pre-outage.ts';
 import { applyObservation, markFailoversDown } from './run/update-state.ts';
 import { regainQuorum, recordPeerPower } from './fence/regain-quorum.ts';
-import { recordHandOver } from './operation/hand-over.ts';
-import { recordAvailability } from './run/availability.ts';
-import { executeOperation, takeOverOperation } from './failover/execute.ts';
-import type { OperationOutcome } from './operation/outcome.ts';
-import { NoQuorumError } from './operation/steps.ts';
-import { removeRedundantCopies } from './original/auto-cleanup.ts';
 import { reconcileFindings, reconcile } from './run/reconcile.ts';
 import type { ReconcileFinding } from './original/finding.ts';
-import { watchPlugs } from './fence/watch-plugs.ts';
 import { internalProblem, visibilityProblems, type PollProblem } from '../decide/view-problems.ts';
 import { outdatedGate } from '../decide/copies/outdated-view.ts';
-import { rememberReplicas } from './run/remember-replicas.ts';
-import { saveConfigs } from './run/save-configs.ts';
-import { checkPairs } from './fence/check-pairs.ts';
-import { releaseBackups } from './backup/release.ts';
-import { isLeftToPeer, whyNoInstance } from '../decide/instances.ts';
-import { acknowledgeBoot, renewInstanceNotes } from './run/instance-notes.ts';
-import { returnOnboot } from './original/return-onboot.ts';
+import { whyNoInstance } from '../decide/instances.ts';
+import { acknowledgeBoot } from './run/instance-notes.ts';
 import { openCheckSchedule } from '../observe/checks/schedule.ts';
 
-/** The restrictions on the cleanup at the end of a run. */
-export interface CleanUpScope {
-  readonly observation: Observation;
-  /** Whether a pause, a maintenance or an outdated view forbids changes to this guest. */
-  readonly isHeld: (name: string) => boolean;
-  readonly mayDelete: boolean;
-}
-
 export interface RunOptions {
-  /** Cleans up after the features, once the run has acted. A dry run does not call it. */
-  readonly cleanUp: (context: ActContext, scope: CleanUpScope) => Promise<void>;
   readonly dryRun: boolean;
   readonly only: ReadonlySet<string> | undefined;
-  /** Hands an operation over to a process that outlives this one; undefined: this process executes it. */
-  readonly handOver?: ((op: Operation) => void) | undefined;
+  /** Whether a background process executes the operations. */
+  readonly detach: boolean;
   /** How often this command checks the services, ms; undefined: once. */
   readonly everyMs?: number | undefined;
 }
 
-export interface RunResult {
+/** An observation, and the operations that were running before it was made. */
+interface Poll extends Omit<ReturnType<typeof busyGuests>, 'cut'> {
   readonly observation: Observation;
-  readonly state: State;
+}
+
+export interface DecidedPoll extends Poll {
   readonly decisions: readonly Decision[];
-  readonly outcomes: readonly {
-    readonly operation: string;
-    readonly kind: Operation['kind'];
-    readonly container: string;
-    readonly outcome: OperationOutcome;
-  }[];
   /** Findings that require operator action. */
   readonly findings: readonly ReconcileFinding[];
+}
+
+export interface RunResult extends Pick<DecidedPoll, 'observation' | 'decisions' | 'findings'> {
+  readonly state: State;
+  readonly outcomes: RunOperations['outcomes'];
   readonly problems: readonly PollProblem[];
 }
 
-/** Performs one run. Rejects only if the run can produce no result at all. */
-export async function runOnce(context: ActContext, options: RunOptions): Promise<RunResult> {
-  const outcomes: RunResult['outcomes'][number][] = [];
-  const failures: PollProblem[] = [];
-  const execute: Executor = (op) => {
-    if (options.handOver !== undefined && recordHandOver(context, op)) {
-      options.handOver(op);
-      return undefined;
-    }
-    return executeOperation(context, op).then(
-      (outcome) => void outcomes.push({ operation: op.id, kind: op.kind, container: op.container, outcome }),
-      (error: unknown) => {
-        rethrowUnlessExpected(error, context.signal);
-        failures.push(problemOf(op, error));
-      },
-    );
-  };
-
-  // Check before polling: without quorum this host cannot write the state, and another host must act.
-  if (!options.dryRun) context.state.assertWritable();
-  const { cut, problems, ...hands } = busyGuests(context);
-  // Resumed operations must not delay the checks of other guests, so they are awaited at the end of the run.
-  const resumed = Promise.allSettled(options.dryRun ? [] : cut.map((op) => resume(context, op, execute)));
-  const poll = pollAndAct(context, options, { ...hands, count: true }, execute);
-  const [seen] = await Promise.allSettled([poll]);
-  const rejected = (await resumed).filter((r) => r.status === 'rejected');
-  reportOtherOutcomes(
-    context,
-    rejected.map(({ reason }): unknown => reason),
-  );
-  const [broken] = rejected;
-  // The error of an interrupted operation is more informative than that of an interrupted poll.
-  if (broken !== undefined) throw broken.reason;
-  if (seen.status === 'rejected') throw seen.reason;
-  // Some guests were queued behind an operation that this run resumed. Poll again, because the next run may be a long
-  // time away.
-  const waited = outcomes.length > 0 && seen.value.decisions.some(isQueued);
-  const last = waited
-    ? await pollAndAct(context, options, { ...busyGuests(context), count: false }, execute)
-    : seen.value;
-  const { clusters } = last.observation;
-  const visible = Object.values(clusters).flatMap((view) => (view.via === null ? [] : [view.cluster]));
-  if (!options.dryRun) {
-    await renewInstanceNotes(context, last.observation);
-    await saveConfigs(context, last.observation);
-    await rememberReplicas(context, last.observation);
-    await checkJobCoverage(context, new Set(visible));
-    // Read the journals again: the poll's actions may have started or ended operations.
-    const later = busyGuests(context);
-    const { observation } = last;
-    const isHeld = (name: string): boolean => suspensionOf(context, observation, name) !== null;
-    // Delete nothing while a fallback replaces an invalid inventory.
-    const mayDelete = context.inventory.standIn === undefined;
-    const ofPeer = new Set(last.decisions.filter(isLeftToPeer).map(({ container }) => container));
-    if (mayDelete && options.only === undefined) {
-      const isBusyOrHeld = (name: string): boolean => later.busy.has(name) || isHeld(name);
-      await removeRedundantCopies(context, observation, (name) => isBusyOrHeld(name) || ofPeer.has(name));
-      await returnOnboot(context, observation, later.busy);
-      if (isQuietRun({ ...last, outcomes })) await releaseBackups(context, isBusyOrHeld);
-    }
-    await options.cleanUp(context, { observation, isHeld, mayDelete });
-    await watchPlugs(context, observation);
-    await checkPairs(context, observation);
-    recordAvailability(context, seen.value.observation, seen.value.decisions, hands.moving);
-  }
-  const state = context.state.read();
-  const known = { inventory: context.inventory, observation: last.observation, state };
-  const found = [...problems.map(internalProblem), ...failures, ...visibilityProblems(known, last.decisions)];
-  const stranger = whyNoInstance(context.inventory);
-  if (stranger !== null) found.push(internalProblem(stranger));
-  return { ...last, state, outcomes, problems: found };
-}
-
-/** Whether work that can wait may send requests: no failures are being counted, and the run has not acted. */
-export function isQuietRun({
-  decisions,
-  outcomes,
-  observation,
-}: Pick<RunResult, 'decisions' | 'outcomes' | 'observation'>): boolean {
-  return (
-    outcomes.length === 0 &&
-    decisions.every(({ kind }) => kind === 'none' || kind === 'blocked') &&
-    Object.values(observation.clusters).every(({ quorate }) => quorate)
-  );
-}
-
-function problemOf({ container }: Operation, error: ProxwardenError): PollProblem {
-  const { hint } = error;
-  // Lost quorum has one alert for the whole cluster.
-  if (error instanceof DeferredError && !(error.cause instanceof NoQuorumError) && hint !== undefined)
-    return { ...internalProblem(messageOf(error)), container, next: hint };
-  return internalProblem(hint === undefined ? messageOf(error) : `${messageOf(error)} → ${hint}`);
-}
-
-function isQueued({ kind, gates }: Decision): boolean {
-  return kind === 'wait' && gates.some(({ gate, ok }) => gate === 'turn' && !ok);
-}
-
-/** Executes an operation, or hands it over and returns undefined, because there is nothing to await. */
-type Executor = (op: Operation) => Promise<void> | undefined;
-
-/** The running operations, and whether this poll counts toward the check thresholds. */
-type PollContext = Pick<ReturnType<typeof busyGuests>, 'busy' | 'moving' | 'pendingCopies'> & {
-  readonly count: boolean;
-};
-
-async function pollAndAct(
-  context: ActContext,
-  options: RunOptions,
-  { busy, moving, pendingCopies, count }: PollContext,
-  execute: Executor,
-): Promise<Pick<RunResult, 'observation' | 'decisions' | 'findings'>> {
+/** Checks the services and the clusters, and records the result. `count`: toward the failure thresholds. */
+export async function checkGuests(context: ActContext, options: RunOptions, count: boolean): Promise<Poll> {
+  const running = busyGuests(context);
   const { inventory, apis, runtime, signal, timeouts, state } = context;
   const before = state.read();
   const poll = { now: runtime.clock.now(), everyMs: options.everyMs };
@@ -205,9 +66,8 @@ async function pollAndAct(
     only: options.only,
     knownResults: schedule?.known,
   });
-  const updatedState = options.dryRun
-    ? state.read()
-    : await applyObservation(context, observation, { count, everyMs: options.everyMs, moving });
+  if (!options.dryRun)
+    await applyObservation(context, observation, { count, everyMs: options.everyMs, moving: running.moving });
   schedule?.record(observation.probes);
   if (!options.dryRun && options.only !== undefined)
     addPartialObservation(state.local, observation, inventory);
@@ -216,7 +76,17 @@ async function pollAndAct(
     if (count) await recordPeerPower(context, observation, before);
     observation = await regainQuorum(context, observation);
   }
+  return { ...running, observation };
+}
 
+/** Decides on each guest. Old copies are stopped and backups are protected first, whatever the decisions will be. */
+export async function decideOnGuests(
+  context: ActContext,
+  options: RunOptions,
+  poll: Poll,
+): Promise<DecidedPoll> {
+  const { inventory, runtime, state } = context;
+  const { observation, busy, pendingCopies } = poll;
   const assess = sharedAssess();
   const found = reconcileFindings(context, withoutSurvivorGuests(observation), busy, assess);
   const left = options.dryRun
@@ -224,22 +94,46 @@ async function pollAndAct(
     : await reconcile(context, found, (name) => suspensionOf(context, observation, name));
   const now = runtime.clock.now();
   const finalState = options.dryRun
-    ? updatedState
+    ? state.read()
     : await protectPreOutageBackups(context, observation, busy, assess);
   const all = decide({ inventory, observation, state: finalState, now, busy, pendingCopies }, assess);
   const decisions = all.filter((d) => options.only?.has(d.container) ?? true);
   if (!options.dryRun) await markFailoversDown(context, decisions);
   await reportDecisions(context, decisions, options);
-  if (!options.dryRun) {
-    await latchFlapping(context, decisions);
-    await acknowledgeBoot(context, observation, decisions);
-    await executeDecisions(context, decisions, execute);
-  }
-  return { observation, decisions, findings: left };
+  return { ...poll, decisions, findings: left };
+}
+
+/** Starts the operations that the decisions require. */
+export async function actOnDecisions(
+  context: ActContext,
+  { observation, decisions }: DecidedPoll,
+  execute: Executor,
+): Promise<void> {
+  await latchFlapping(context, decisions);
+  await acknowledgeBoot(context, observation, decisions);
+  await executeDecisions(context, decisions, execute);
+}
+
+/** The result of a run whose operations have ended, or are ready to be handed over. */
+export function resultOf(
+  context: ActContext,
+  { observation, decisions, findings, problems: unreadable }: DecidedPoll,
+  { outcomes, failures }: Pick<RunOperations, 'outcomes' | 'failures'>,
+): RunResult {
+  const { inventory } = context;
+  const state = context.state.read();
+  const stranger = whyNoInstance(inventory);
+  const problems = [
+    ...unreadable.map(internalProblem),
+    ...failures,
+    ...visibilityProblems({ inventory, observation, state }, decisions),
+    ...(stranger === null ? [] : [internalProblem(stranger)]),
+  ];
+  return { observation, decisions, findings, state, outcomes, problems };
 }
 
 /** The gate that keeps a run from cleaning up after a guest; null if there is none. */
-function suspensionOf(
+export function suspensionOf(
   { inventory, state, runtime }: ActContext,
   observation: Observation,
   container: string,
@@ -299,14 +193,4 @@ async function reportDecisions(
   }
   if (!dryRun && Object.keys(changed).length > 0)
     await state.update((s) => void Object.assign(s.told, changed));
-}
-
-async function resume(context: ActContext, op: Operation, execute: Executor): Promise<void> {
-  try {
-    await takeOverOperation(context, op);
-  } catch (error) {
-    if (error instanceof LockedError) return;
-    throw error;
-  }
-  await execute(op);
 }

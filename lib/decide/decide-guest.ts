@@ -238,7 +238,7 @@ function actionDecision(guestCase: GuestCase, gates: readonly Gate[]): Decision 
     };
   // Also for a queued failover: its capacity is reserved, and other members of its `keepApart` groups avoid its node.
   guestCase.chosen.set(guestCase.guest.name, outcome.action.target);
-  const wait = restoreQueueGate(guestCase, outcome.action);
+  const wait = guestCase.waitsForSlots === true ? null : restoreQueueGate(guestCase, outcome.action);
   if (wait !== null) return { ...waiting(guestCase, [...all, wait], wait), rejected: [...outcome.rejected] };
   return {
     ...noActionDecision(guestCase, 'failover', outcome.why),

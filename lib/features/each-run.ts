@@ -1,8 +1,8 @@
-/** What the features add to each run of check-and-failover. */
+/** The housekeeping of check-and-failover, in order: the tasks of the core and those of the features. */
 import { cleanUpInterruptedDrills } from './drill/act/cleanup.ts';
 import { endInterruptedRehearsals } from './rehearsal/act/teardown.ts';
 import { cleanUpInterruptedRefreshes } from './standby/act/cleanup.ts';
-import type { RunFeatures } from '../cli/commands/check-and-failover.ts';
+import { CORE_TASKS, type HousekeepingTask } from '../cli/run/housekeeping.ts';
 import { startDueDrill } from './drill/cli/due-drill.ts';
 import { startDueStandbyRefresh } from './standby/cli/due-standby.ts';
 import { runDailyCheck } from './doctor/cli/daily-check.ts';
@@ -10,24 +10,31 @@ import { servePhone } from './phone/cli/each-run.ts';
 import { syncNotices } from './sync/tell/notices.ts';
 import { hostOf } from '../tell/notify/send-alerts.ts';
 
-export const RUN_FEATURES: RunFeatures = {
-  async cleanUp(context, { observation, isHeld, mayDelete }) {
-    if (mayDelete) {
-      await cleanUpInterruptedDrills(context, { observation, isHeld });
-      await cleanUpInterruptedRefreshes(context, { observation, isHeld });
-    }
-    for (const { why: text } of await endInterruptedRehearsals(context))
-      context.reporter.report({ kind: 'note', level: 'info', container: null, text });
+export const HOUSEKEEPING: readonly HousekeepingTask[] = [
+  // First, because it adds the buttons to the alerts, and starts the failovers that were confirmed with them.
+  { name: 'serve the phone buttons', needs: ['all guests'], run: servePhone },
+  { name: 'clean up after test restores', needs: ['valid inventory'], run: cleanUpInterruptedDrills },
+  { name: 'clean up after standby refreshes', needs: ['valid inventory'], run: cleanUpInterruptedRefreshes },
+  {
+    name: 'end interrupted rehearsals',
+    needs: [],
+    async run(session) {
+      for (const { why: text } of await endInterruptedRehearsals(session))
+        session.reporter.report({ kind: 'note', level: 'info', container: null, text });
+    },
   },
-  dailyCheck: runDailyCheck,
-  async beginDue(session, result) {
-    const { inventory, notifier, runtime } = session;
-    notifier.add(syncNotices(inventory, hostOf(runtime), runtime.clock.now()));
-    const problems = await servePhone(session, result);
+  ...CORE_TASKS,
+  { name: 'run the daily check', needs: ['all guests', 'valid inventory'], run: runDailyCheck },
+  {
+    name: 'report the inventory sync',
+    needs: ['all guests'],
+    run: ({ inventory, notifier, runtime }) =>
+      notifier.add(syncNotices(inventory, hostOf(runtime), runtime.clock.now())),
+  },
+  {
+    name: 'start a standby refresh or a test restore',
+    needs: ['all guests'],
     // Only one restore runs at a time.
-    return [
-      ...problems,
-      ...((await startDueStandbyRefresh(session, result)) ?? (await startDueDrill(session, result))),
-    ];
+    run: async (session, run) => (await startDueStandbyRefresh(session, run)) ?? startDueDrill(session, run),
   },
-};
+];

@@ -2,6 +2,7 @@
  * A lab on the virtual clock with the speeds of real clusters (docs/dev/proxmox.md), so that every wait counts in full and a busy
  * machine changes nothing. ProxWarden's own CPU time is not included: failover.ts measures it in real time.
  */
+import { randomBytes } from 'node:crypto';
 import { plain } from '../scenarios/harness/programs.ts';
 import { Stage } from '../scenarios/harness/stage.ts';
 import { PLUGS } from '../scenarios/harness/staged-lab.ts';
@@ -14,8 +15,10 @@ const SLOWER_START_MS = 3_200;
 /** How long a smart plug takes for each response. */
 const PLUG_MS = 500;
 
+/** The flags of the installed service, with the `interval` that `init` writes. */
+export const SERVICE_FLAGS = '--detach --for 55s --every 10s';
+
 const NODES = ['pve1', 'pve2', 'pve3'];
-const HOST = '10.0.0.101';
 const FREQUENT_JOB = {
   id: 'frequent',
   schedule: '*/5',
@@ -32,13 +35,31 @@ export interface Setup {
   readonly isFrequent?: boolean;
   /** As `init` sets it up: no plugs, and an operator confirms each failover. */
   readonly isManual?: boolean;
+  /** The number of containers on pve1. Default: 1. */
+  readonly guests?: number;
+  /** The number of containers on the other nodes. Default: 0. */
+  readonly others?: number;
 }
 
-/** A stage with `web`, CT 101 on pve1, and its backup. The caller closes it. */
+function guestsOf({
+  guests = 1,
+  others = 0,
+}: Setup): { name: string; vmid: number; node: string; host: string }[] {
+  return Array.from({ length: guests + others }, (_, n) => ({
+    name: n === 0 ? 'web' : `web-${n + 1}`,
+    vmid: 101 + n,
+    node: n < guests ? 'pve1' : `pve${2 + (n % 2)}`,
+    host: `10.0.${Math.floor(n / 100)}.${101 + (n % 100)}`,
+  }));
+}
+
+/** A stage with `web` (CT 101 on pve1), `web-2` and so on, and their backups. The caller closes it. */
 export function genuineStage(setup: Setup): Stage {
   const { sizeMiB, isFrequent = false } = setup;
-  const storage = { sizeMiB: 10 * sizeMiB };
+  const guests = guestsOf(setup);
+  const storage = { sizeMiB: 10 * guests.length * sizeMiB };
   const world = WorldFile.parse({
+    nodes: NODES.map((name) => ({ name, memoryMiB: 8192 * guests.length })),
     storages: [
       { id: 'local', type: isFrequent ? 'lvmthin' : 'dir', content: ['rootdir', 'images'], ...storage },
       {
@@ -46,25 +67,24 @@ export function genuineStage(setup: Setup): Stage {
         type: isFrequent ? 'pbs' : 'dir',
         content: ['backup'],
         shared: true,
-        sizeMiB: 1000 * sizeMiB,
+        sizeMiB: 100 * storage.sizeMiB,
       },
     ],
-    containers: [
-      {
-        vmid: 101,
-        name: 'web',
-        node: 'pve1',
-        diskMiB: sizeMiB,
-        ...(isFrequent ? { usedMiB: sizeMiB, diskMiB: 2 * sizeMiB } : {}),
-        serves: [`http ${HOST}:80`],
-      },
-    ],
-    backups: [{ vmid: 101, age: isFrequent ? '5m' : '4h' }],
+    containers: guests.map(({ host, ...guest }) => ({
+      ...guest,
+      diskMiB: sizeMiB,
+      ...(isFrequent ? { usedMiB: sizeMiB, diskMiB: 2 * sizeMiB } : {}),
+      serves: [`http ${host}:80`],
+    })),
+    backups: guests.map(({ vmid }) => ({ vmid, age: isFrequent ? '5m' : '4h' })),
     ...(isFrequent ? { jobs: [FREQUENT_JOB], scheduler: 'quiet' } : {}),
     throughputMiB: THROUGHPUT_MIB,
     drills: true,
   });
-  const stage = new Stage(world, { inventory: inventoryOf(setup) });
+  const stage = new Stage(world, {
+    inventory: inventoryOf(setup),
+    hex: (bytes) => randomBytes(bytes).toString('hex'),
+  });
   stage.program = plain;
   const { clock, lab, labs } = stage;
   labs.traps.push({
@@ -88,23 +108,31 @@ function plugOf(node: string): string {
 
 const MAIL = "{ server: 'smtp://10.0.0.25:25', plaintext: true, from: a@example.org, to: b@example.org }";
 
-const inventoryOf = ({ standby = 'off', isManual = false }: Setup): string => `
+const NTFY = '{ url: env:NTFY_URL, confirm: true }';
+
+export function inventoryOf(setup: Setup): string {
+  const { standby = 'off', isManual = false } = setup;
+  const entries = guestsOf(setup).map(
+    ({ name, vmid, node, host }) => `  ${name}:
+    vmid: ${vmid}
+    nodes: [${NODES.filter((other) => other !== node).join(', ')}]
+    checks: [http: 'http://${host}/']
+    standby: ${standby}`,
+  );
+  return `
 cluster: home
 api:
   endpoints: [${NODES.map((_, n) => `'https://10.0.0.${11 + n}:8006'`).join(', ')}]
   token: env:PROXWARDEN_TOKEN
 canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
-${isManual ? `notify: { to: [{ email: ${MAIL} }] }` : 'shell: { ssh: { user: root } }'}
+${isManual ? `notify: { to: [{ email: ${MAIL} }, { ntfy: ${NTFY} }] }` : 'shell: { ssh: { user: root } }'}
 nodes:
 ${NODES.map((node) => `  ${node}: { fence: [${isManual ? 'manual' : plugOf(node)}] }`).join('\n')}
 defaults:
   interval: 10s
   backup: { storage: nas }
-  failover: { auto: ${String(!isManual)}, restoreStorage: local }
+  failover: { auto: ${String(!isManual)}, restoreStorage: local, placement: spread }
 containers:
-  web:
-    vmid: 101
-    nodes: [pve2, pve3]
-    checks: [http: 'http://${HOST}/']
-    standby: ${standby}
+${entries.join('\n')}
 `;
+}

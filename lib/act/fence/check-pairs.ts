@@ -18,7 +18,6 @@ import type { ActContext } from '../operation/context.ts';
 /** A repaired firewall, privilege or plug setting counts after this time. */
 const RETRY_MS = 5 * 60_000;
 
-/** Call it after the poll's actions, which must not wait for it. */
 export async function checkPairs(context: ActContext, { clusters }: Observation): Promise<void> {
   const { inventory, runtime, state } = context;
   const members = Object.values(inventory.clusters).filter(isPaired);

@@ -14,9 +14,7 @@ import { nodeResponds } from '../operation/steps.ts';
 const CONFIRM_DELAY_MS = 15_000;
 const READ_INTERVAL_MS = 60_000;
 
-/**
- * Reads once a minute, however often polls run. Call it after the poll's actions, which must not wait for a slow plug.
- */
+/** Reads once a minute, however often polls run. */
 export async function watchPlugs(context: ActContext, { clusters }: Observation): Promise<void> {
   const state = context.state.read();
   const [before, latest] = state.recentRuns.slice(-2).map((at) => Math.floor(at / READ_INTERVAL_MS));

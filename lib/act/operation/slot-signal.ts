@@ -26,6 +26,11 @@ export class SlotSignal {
     return this.#carried.has(operation);
   }
 
+  /** Whether this process is executing no operation. */
+  isIdle(): boolean {
+    return this.#carried.size === 0;
+  }
+
   /** Wakes the waiting operations, because a slot may have become free. */
   over(): void {
     for (const controller of this.#waiting) controller.abort(WOKEN);

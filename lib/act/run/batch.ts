@@ -13,15 +13,18 @@ import { INTERNAL } from '../../model/internal.ts';
 import { byRecoveryOrder, type Ordered } from '../../decide/target/boot-order.ts';
 import { ownBackupOf } from '../operation/own-backup.ts';
 
-interface DueAction {
+const WHEN_FREE = 'starting when a slot is free';
+
+export interface DueAction {
   readonly guest: ProtectedGuest;
   readonly decision: Decision;
 }
 
 /**
  * Starts the decisions and runs them concurrently with `execute`, which returns undefined if it hands one to a separate
- * process. A decision that gets no slot while this run's operations are running, or within `waitMs`, is left to the
- * next run. After an error nothing new starts, and the first error is thrown once all operations have ended.
+ * process. A decision that gets no slot while this run's operations are running, or within `waitMs`, is left to that
+ * process or to the next run. After an error nothing new starts, and the first error is thrown once all
+ * operations have ended.
  */
 export async function executeDecisions(
   context: ActContext,
@@ -35,21 +38,21 @@ export async function executeDecisions(
   const errors: unknown[] = [];
   const reported = new Set<string>();
   const ownIds = new Set<string>();
+  let hasHandedOver = false;
   const begun = (op: Operation): void => {
     ownIds.add(op.id);
     const run = execute(op)
       ?.catch((error: unknown) => void errors.push(error))
       .finally(() => void (run !== undefined && running.delete(run)));
-    if (run !== undefined) running.add(run);
+    if (run === undefined) hasHandedOver = true;
+    else running.add(run);
   };
-  let waiting = decisions
-    .flatMap((decision) => dueActions(context, decision))
-    .toSorted((a, b) => byRecoveryOrder(orderOf(a), orderOf(b)));
+  let waiting = inRecoveryOrder(context, decisions);
   try {
     for (;;) {
       waiting = await beginAll(context, waiting, begun);
       if (waiting.length === 0 || (running.size === 0 && clock.now() >= until)) break;
-      const active = reportWaiting(context, waiting, reported, 'starting when a slot is free');
+      const active = reportWaiting(context, waiting, reported, WHEN_FREE);
       await waitForSlotChange(
         context,
         active.every(({ id }) => ownIds.has(id)),
@@ -65,13 +68,28 @@ export async function executeDecisions(
   await Promise.all(running);
   reportOtherOutcomes(context, errors);
   if (errors.length > 0) throw errors[0];
-  reportWaiting(context, waiting, reported, 'the next run retries');
+  reportWaiting(context, waiting, reported, hasHandedOver ? WHEN_FREE : 'the next run retries');
+}
+
+/** Waits for all operations, and then throws the first error. */
+export async function awaitAll(context: ActContext, operations: readonly Promise<unknown>[]): Promise<void> {
+  const settled = await Promise.allSettled(operations);
+  const errors = settled.filter((each) => each.status === 'rejected').map(({ reason }): unknown => reason);
+  reportOtherOutcomes(context, errors);
+  if (errors.length > 0) throw errors[0];
 }
 
 /** Reports the errors of the other operations, because only the first can be thrown. */
-export function reportOtherOutcomes({ reporter }: ActContext, errors: readonly unknown[]): void {
+function reportOtherOutcomes({ reporter }: ActContext, errors: readonly unknown[]): void {
   for (const error of errors.slice(1))
     reporter.report({ kind: 'note', level: 'warn', container: null, text: messageOf(error) });
+}
+
+/** The decisions that require an operation, in the order in which they start. */
+export function inRecoveryOrder(context: ActContext, decisions: readonly Decision[]): DueAction[] {
+  return decisions
+    .flatMap((decision) => dueActions(context, decision))
+    .toSorted((a, b) => byRecoveryOrder(orderOf(a), orderOf(b)));
 }
 
 function orderOf({ guest, decision }: DueAction): Ordered {
@@ -85,7 +103,7 @@ function dueActions({ inventory }: ActContext, decision: Decision): DueAction[] 
 }
 
 /** Starts, in order, the decisions that can get a slot. Returns those that have to wait. */
-async function beginAll(
+export async function beginAll(
   context: ActContext,
   due: readonly DueAction[],
   begun: (op: Operation) => void,

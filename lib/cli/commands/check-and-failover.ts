@@ -2,8 +2,11 @@
 import { copyProofs } from '../../decide/copy-proofs.ts';
 import { rarePollingProblem } from '../../decide/health/poll-rate.ts';
 import { nextUsefulPollMs } from '../../decide/health/next-poll.ts';
-import { runOnce, type RunOptions, type RunResult } from '../../act/check-and-failover.ts';
 import { guestsInErrorState, exitCodeOf } from '../../act/exit-code.ts';
+import { protectionSummary } from '../../tell/notify/broken-inventory.ts';
+import { runWorker } from '../run/handover.ts';
+import type { HousekeepingTask } from '../run/housekeeping.ts';
+import { runOnce } from '../run/run-once.ts';
 import { QuickPoller } from '../run/quick-poll.ts';
 import {
   repeatRuns,
@@ -18,45 +21,27 @@ import type { CommonArgs } from '../directories.ts';
 import { runDirsOf, selectGuests, openSession, openEffectiveInventory, type Session } from '../session.ts';
 import { notifyInventoryWithdrawn } from '../run/notify-withdrawn.ts';
 import { InventoryError } from '../../inventory/problems.ts';
-import { inventoryAlerts, protectionSummary } from '../../tell/notify/broken-inventory.ts';
-import { handOver } from '../run/handover.ts';
-import { internalProblem, problemText } from '../../decide/view-problems.ts';
+import { problemText } from '../../decide/view-problems.ts';
 import { EXIT, messageOf, ProxwardenError, rethrowUnlessExpected, type ExitCode } from '../../util/errors.ts';
-import type { Operation } from '../../model/operation.ts';
 import { pauseLines } from '../../tell/views/brakes.ts';
 import { explainCopies, explainDecision } from '../../tell/progress/format.ts';
 import { createHeartbeat, type Heartbeat } from '../../tell/heartbeat.ts';
 import { stateLocation } from '../../state/directory/location.ts';
 import { toJson } from '../../tell/formats/json.ts';
-import {
-  hostOf,
-  sendAlerts,
-  sendInventoryAlerts,
-  recoverOperationNotices,
-} from '../../tell/notify/send-alerts.ts';
 import { healthText, statusRows } from '../../tell/views/status-table.ts';
 import { formatDuration } from '../../util/units.ts';
 import { stoppingGate } from '../../decide/gate.ts';
 import { ruleOf } from '../../model/gate-rules.ts';
-import { startOwedBackup } from '../run/owed-backup.ts';
 
 /** The heartbeat sends only the end of the log. */
 const LOG_LINES = 500;
-
-/** What the features add to a run. The core knows them only by this type. */
-export interface RunFeatures {
-  readonly cleanUp: RunOptions['cleanUp'];
-  /** Returns the state, with new findings if the daily check was due. */
-  readonly dailyCheck: (session: Session, result: RunResult) => Promise<RunResult['state']>;
-  /** Starts scheduled work in a separate process. Returns the errors of work that could not be started. */
-  readonly beginDue: (session: Session, result: RunResult) => Promise<string[]>;
-}
 
 interface RunArgs extends CommonArgs {
   readonly names: readonly string[];
   readonly cluster: string | undefined;
   readonly dryRun: boolean;
   readonly detach: boolean;
+  readonly worker: boolean | undefined;
   readonly for: string | undefined;
   readonly every: string | undefined;
   readonly explain: boolean;
@@ -66,10 +51,11 @@ interface RunArgs extends CommonArgs {
 export async function runCheckAndFailover(
   args: RunArgs,
   given: Invocation,
-  features: RunFeatures,
+  tasks: readonly HousekeepingTask[],
 ): Promise<ExitCode> {
+  if (args.worker === true) return runWorker(args, given);
   try {
-    return await pollAndReport(args, given, features);
+    return await pollAndReport(args, given, tasks);
   } catch (error) {
     if (error instanceof InventoryError && !args.dryRun)
       printWarnings(given.io, await notifyInventoryWithdrawn(error, runDirsOf(args, given), given));
@@ -80,7 +66,11 @@ export async function runCheckAndFailover(
 /**
  * Performs one or more runs. They may fall back to the last valid inventory, but an invalid one still ends in an error.
  */
-async function pollAndReport(args: RunArgs, given: Invocation, features: RunFeatures): Promise<ExitCode> {
+async function pollAndReport(
+  args: RunArgs,
+  given: Invocation,
+  tasks: readonly HousekeepingTask[],
+): Promise<ExitCode> {
   const pace =
     args.for !== undefined && args.every === undefined
       ? scheduleFromIntervals(args.for, (await openEffectiveInventory(args, given)).inventory)
@@ -107,7 +97,7 @@ async function pollAndReport(args: RunArgs, given: Invocation, features: RunFeat
         heartbeat.begun = createHeartbeat({ listener, folder: session.state.local, runtime, signal });
         if (pace !== null && !args.quiet) printWarnings(io, tooOften(session, pace));
       }
-      const run = oneRun(session, args, features, { pace, quickPolls });
+      const run = runAndPrint(session, args, tasks, { pace, quickPolls });
       if (session.broken === null) return await run;
       log.push(session.broken.message);
       const over = await run.catch((error: unknown): IterationResult => {
@@ -165,45 +155,17 @@ function tooOften({ inventory }: Session, { everyMs }: RepeatSchedule): string[]
 }
 
 /** Performs one run and prints its result. */
-async function oneRun(
+async function runAndPrint(
   session: Session,
   args: RunArgs,
-  features: RunFeatures,
+  tasks: readonly HousekeepingTask[],
   { pace, quickPolls }: { readonly pace: RepeatSchedule | null; readonly quickPolls: QuickPoller | null },
 ): Promise<IterationResult> {
   const { invocation } = session;
   const begun = session.runtime.clock.now();
   const only = selectGuests(session.inventory, args.names, args.cluster);
-  const handed: Operation[] = [];
-  const take = args.detach ? (op: Operation): void => void handed.push(op) : undefined;
-  const unnoted: string[] = [];
-  if (!args.dryRun) {
-    recoverOperationNotices(session, session.operations.recent().operations);
-    unnoted.push(
-      ...(await sendInventoryAlerts(session, inventoryAlerts(session.inventory, hostOf(session.runtime)))),
-    );
-    if (session.broken !== null) void session.notifier.flush(session.signal);
-  }
-  const seen = await runOnce(session, {
-    cleanUp: features.cleanUp,
-    dryRun: args.dryRun,
-    only,
-    handOver: take,
-    everyMs: pace?.everyMs,
-  });
-  const ran =
-    args.dryRun || only !== undefined ? seen : { ...seen, state: await features.dailyCheck(session, seen) };
-  // A run that polls only some guests knows nothing about the alerts of the others.
-  const untold =
-    args.dryRun || only !== undefined ? [] : await sendAlerts(session, ran, session.operations.running());
-  const left = await handOver(handed, args, invocation);
-  if (!args.dryRun && only === undefined) {
-    unnoted.push(...(await session.saveLastValid()));
-    left.push(...(await startOwedBackup(session, ran)));
-    left.push(...(await features.beginDue(session, ran)));
-  }
-  const own = [...unnoted, ...untold, ...left].map(internalProblem);
-  const result = { ...ran, problems: [...ran.problems, ...own] };
+  const { dryRun, detach } = args;
+  const result = await runOnce(session, { dryRun, detach, only, everyMs: pace?.everyMs }, tasks);
   const now = session.runtime.clock.now();
   const rows = statusRows(session.inventory, result.state, result.observation, [], now).filter(
     (r) => only?.has(r.container) ?? true,
@@ -213,7 +175,7 @@ async function oneRun(
     .filter((c) => c.mode === 'protect' && c.failover.auto)
     .flatMap((c) => rarePollingProblem(c, result.state.recentRuns) ?? []);
   const code = exitCodeOf(result);
-  const hasActed = result.outcomes.length > 0 || handed.length > 0;
+  const hasActed = result.outcomes.length > 0 || result.hasHandedOver;
   const isSilent = args.quiet && code === EXIT.ok && !hasActed && session.broken === null;
   if (!isSilent)
     printWarnings(invocation.io, [
@@ -273,7 +235,7 @@ async function oneRun(
   }
   const run = {
     code,
-    last: handed.length > 0,
+    last: result.hasHandedOver,
     soonMs: nextUsefulPollMs(session.inventory, result, now),
   };
   quickPolls?.recordFullRun(begun, run, session.inventory, result);

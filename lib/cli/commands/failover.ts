@@ -8,7 +8,7 @@ import { executePlan, saveDryRunPlan } from '../move/saved-plans.ts';
 import { printOut } from '../terminal/print.ts';
 import { UsageError } from '../arguments/usage-errors.ts';
 import { refuseBusy } from '../../act/operation/running.ts';
-import { takeOverWhenFree } from '../run/handover.ts';
+import { takeOverOperation } from '../../act/failover/execute.ts';
 import { requireGuest, withSession, type Session } from '../session.ts';
 import type { FailoverRequest } from '../../model/decision.ts';
 import { parseTarget } from '../../decide/copies/clusters-and-vmids.ts';
@@ -56,7 +56,7 @@ export async function runFailover(args: FailoverArgs, invocation: Invocation): P
   const options = {
     steps: true,
     requestedBy: requesterOf(args, invocation.runtime.env),
-    // A run that uses the last valid inventory has handed this operation over.
+    // An interrupted operation must not wait until the inventory is fixed.
     despiteBroken: args.resume !== undefined,
   };
   return withSession(args, invocation, options, async (session) => {
@@ -74,7 +74,7 @@ export async function runFailover(args: FailoverArgs, invocation: Invocation): P
       if (op.container !== guest.name)
         throw new InputError(`${op.id} is an operation of ${op.container}, not of ${guest.name}`);
       if (op.status !== 'running') throw new InputError(`${op.id} has already ended (${op.status})`);
-      await takeOverWhenFree(session, op);
+      await takeOverOperation(session, op);
       return finishAndPrint(session, op, args.json);
     }
     if (args.planned !== true || ownBackupOf(session, name) === undefined) refuseBusy(session, guest);

@@ -1,52 +1,90 @@
-/** Passes an operation from one process to another: `--detach` starts the second while the first still owns it. */
-import { takeOverOperation } from '../../act/failover/execute.ts';
-import type { ActContext } from '../../act/operation/context.ts';
-import { LockedError, messageOf } from '../../util/errors.ts';
-import type { Operation } from '../../model/operation.ts';
+/** Both sides of `--detach`: a run passes its operations and its queued guests to one background process. */
+import * as z from 'zod';
+import { checkJobCoverage } from '../../act/backup/job-coverage.ts';
+import { isQueued, tryTakeOver } from '../../act/run/operations.ts';
+import { workThroughQueue } from '../../act/run/queue.ts';
+import type { Decision } from '../../model/decision.ts';
+import { Lease, type Operation } from '../../model/operation.ts';
+import { sameOwner } from '../../state/lock/owner.ts';
+import { EXIT, InputError, LockedError, messageOf, type ExitCode } from '../../util/errors.ts';
+import { listed } from '../../util/text.ts';
 import type { Invocation } from '../command.ts';
 import { type CommonArgs, directoryFlags } from '../directories.ts';
+import { openEffectiveInventory, withSession, type Session } from '../session.ts';
 
-/** Set for a process that has to take over an operation from its parent. */
 const HANDOVER_VARIABLE = 'PROXWARDEN_HANDOVER';
 
-/** The parent process may still be sending notifications. */
-const WAIT_MS = 120_000;
-const POLL_MS = 500;
+const Handover = z.object({ from: Lease, operations: z.array(z.string()), queued: z.array(z.string()) });
+type Handover = z.infer<typeof Handover>;
 
 /**
- * Starts a process for each operation. Call this last: the new process waits for this one, which holds the leases, to
- * exit. Returns any errors; the next run then takes those operations over.
+ * Starts the background process, which takes the operations at once, so this process must not touch them again. Returns
+ * any error; the next run then resumes them.
  */
 export async function handOver(
+  { args, invocation }: Session,
   operations: readonly Operation[],
-  args: CommonArgs,
-  invocation: Invocation,
+  decisions: readonly Decision[],
 ): Promise<string[]> {
-  const problems: string[] = [];
-  for (const { id, container } of operations) {
-    const argv = ['failover', container, '--resume', id, ...directoryFlags(args, invocation)];
-    try {
-      await invocation.runtime.detach(argv, { [HANDOVER_VARIABLE]: '1' });
-    } catch (error) {
-      problems.push(
-        `cannot start a background process for ${id} (${container}): ${messageOf(error)}; the next run resumes the operation`,
-      );
-    }
+  if (operations[0] === undefined) return [];
+  const begun = operations.map(({ container }) => container);
+  const handover: Handover = {
+    from: operations[0].lease,
+    operations: operations.map(({ id }) => id),
+    queued: decisions
+      .filter((decision) => decision.kind === 'failover' || isQueued(decision))
+      .map(({ container }) => container)
+      .filter((name) => !begun.includes(name)),
+  };
+  try {
+    await invocation.runtime.detach(['check-and-failover', '--worker', ...directoryFlags(args, invocation)], {
+      [HANDOVER_VARIABLE]: JSON.stringify(handover),
+    });
+    return [];
+  } catch (error) {
+    return [
+      `cannot start a background process for ${listed(begun)}: ${messageOf(error)}; the next run retries`,
+    ];
   }
-  return problems;
 }
 
-/** Takes the operation over. During a handover, first waits for its owner to exit. Throws LockedError. */
-export async function takeOverWhenFree(context: ActContext, op: Operation): Promise<void> {
-  const { runtime, signal } = context;
-  const waitMs = runtime.env[HANDOVER_VARIABLE] === undefined ? 0 : WAIT_MS;
-  for (let waited = 0; ; waited += POLL_MS) {
+/** `check-and-failover --worker`: the background process. */
+export async function runWorker(args: CommonArgs, invocation: Invocation): Promise<ExitCode> {
+  const text = invocation.runtime.env[HANDOVER_VARIABLE];
+  if (text === undefined)
+    throw new InputError('--worker is for internal use', {
+      hint: 'run `proxwarden check-and-failover --detach`',
+    });
+  const handover = Handover.parse(JSON.parse(text));
+  return withSession(args, invocation, { steps: true, despiteBroken: true, quiet: true }, async (session) => {
+    const { guests, digest } = session.inventory;
+    const isDone = await workThroughQueue(session, {
+      operations: await takeOver(session, handover),
+      guests: handover.queued.flatMap((name) => guests[name] ?? []),
+      hasInventoryChanged: async () =>
+        (await openEffectiveInventory(args, invocation)).inventory.digest !== digest,
+    });
+    await checkJobCoverage(session);
+    return isDone ? EXIT.ok : EXIT.failed;
+  });
+}
+
+/** Takes the operations from the run, which may still be busy with housekeeping. */
+async function takeOver(session: Session, { from, operations }: Handover): Promise<Operation[]> {
+  const taken: Operation[] = [];
+  for (const id of operations) {
     try {
-      await takeOverOperation(context, op);
-      return;
+      session.operations.seize(id, (op) => {
+        if (!sameOwner(op.lease, from)) throw new LockedError(`another run has resumed ${id}`);
+        return op;
+      });
     } catch (error) {
-      if (!(error instanceof LockedError) || waited >= waitMs) throw error;
-      await runtime.clock.sleep(POLL_MS, signal);
+      if (!(error instanceof LockedError)) throw error;
+      session.reporter.report({ kind: 'note', level: 'info', container: null, text: messageOf(error) });
+      continue;
     }
+    const op = session.operations.load(id);
+    if (await tryTakeOver(session, op)) taken.push(op);
   }
+  return taken;
 }

@@ -20,11 +20,11 @@ const LIST_MS = 15 * 60_000;
 const SETTLE_MS = 15 * 60_000;
 
 /**
- * Returns the state, with new findings if a check was due. The first check runs a day after the first run, which
+ * Stores new findings in the state if a check is due. The first check runs a day after the first run, which
  * spreads the checks of many installations over the day. While failures are being counted or an operation is running,
  * no extra requests go to the cluster.
  */
-export async function runDailyCheck(session: Session, result: RunResult): Promise<RunResult['state']> {
+export async function runDailyCheck(session: Session, result: RunResult): Promise<void> {
   const { inventory, state, runtime, invocation, reporter } = session;
   const { ahead } = result.state;
   const now = runtime.clock.now();
@@ -32,12 +32,11 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
   const hasFindings =
     (ahead?.found.length ?? 0) > 0 || Object.values(ahead?.ifNodeDies ?? {}).includes('blocked');
   const recheckAt = recheckTime(result.state, now);
-  // A broken inventory has already been reported.
-  if (ahead === null || inventory.standIn !== undefined || !isSettled(result, now)) return result.state;
-  if (ownUptimeMs(inventory, result.observation) < SETTLE_MS) return result.state;
+  if (ahead === null || !isSettled(result, now)) return;
+  if (ownUptimeMs(inventory, result.observation) < SETTLE_MS) return;
   const isDue =
     Math.abs(now - ahead.at) >= (hasFindings ? RETRY_MS : DAY_MS) || now >= (recheckAt ?? Infinity);
-  if (!isDue && !(await hasFrequentJobStopped(session, result))) return result.state;
+  if (!isDue && !(await hasFrequentJobStopped(session, result))) return;
   try {
     const input = { inventory, stateDir: state.dir, cluster: undefined, only: undefined };
     const { facts, diagnosis } = await runDiagnosis(input, invocation);
@@ -76,7 +75,7 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
       s.ahead = { at: now, found, ifNodeDies };
       s.frequentJobs = Object.keys(frequentJobs).length === 0 ? undefined : frequentJobs;
     });
-    return await reportTrialWeek(session, after);
+    await reportTrialWeek(session, after);
   } catch (error) {
     rethrowUnlessExpected(error, invocation.signal);
     reporter.report({
@@ -90,7 +89,7 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
       recheckAt === null
         ? { ...ahead, at: hasFindings ? now : now - DAY_MS + RETRY_MS }
         : { found: ahead.found, at: ahead.found.length > 0 ? now : now - DAY_MS + RETRY_MS };
-    return state.update((s) => void (s.ahead = retry));
+    await state.update((s) => void (s.ahead = retry));
   }
 }
 

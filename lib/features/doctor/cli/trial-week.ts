@@ -34,20 +34,23 @@ export function eligibleForAuto(guests: readonly ProtectedGuest[], stateDir: str
   );
 }
 
-/** Checks once a day whether the report is due. Returns the updated state. Throws StateError and LockedError. */
+/** Checks once a day whether the report is due. Throws StateError and LockedError. */
 export async function reportTrialWeek(
   { inventory, runtime, state, reporter }: TrialContext,
   before: State,
-): Promise<State> {
+): Promise<void> {
   // In a mutual pair, each instance has recorded the outages of its own guests.
   const guests = manualFailoverGuests(inventory).filter(
     ({ cluster }) => cluster === (ownNode(inventory)?.cluster ?? cluster),
   );
   const since = before.told[TRIAL_KEY];
-  if (since === REPORTED || guests.length === 0) return before;
+  if (since === REPORTED || guests.length === 0) return;
   const now = runtime.clock.now();
-  if (since === undefined) return state.update((s) => void (s.told[TRIAL_KEY] = String(now)));
-  if (now - Number(since) < WEEK_MS) return before;
+  if (since === undefined) {
+    await state.update((s) => void (s.told[TRIAL_KEY] = String(now)));
+    return;
+  }
+  if (now - Number(since) < WEEK_MS) return;
   reporter.report({
     kind: 'note',
     level: 'info',
@@ -61,5 +64,5 @@ export async function reportTrialWeek(
       since: Number(since),
     }),
   });
-  return state.update((s) => void (s.told[TRIAL_KEY] = REPORTED));
+  await state.update((s) => void (s.told[TRIAL_KEY] = REPORTED));
 }

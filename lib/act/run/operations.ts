@@ -1,0 +1,91 @@
+/** The operations of one run: resumes the interrupted ones, and executes each or sets it aside for the hand-over. */
+import { internalProblem, type PollProblem } from '../../decide/view-problems.ts';
+import type { Decision } from '../../model/decision.ts';
+import type { Operation } from '../../model/operation.ts';
+import {
+  DeferredError,
+  LockedError,
+  messageOf,
+  rethrowUnlessExpected,
+  type ProxwardenError,
+} from '../../util/errors.ts';
+import { executeOperation, takeOverOperation } from '../failover/execute.ts';
+import type { ActContext } from '../operation/context.ts';
+import { recordHandOver } from '../operation/hand-over.ts';
+import type { OperationOutcome } from '../operation/outcome.ts';
+import { NoQuorumError } from '../operation/steps.ts';
+import { awaitAll } from './batch.ts';
+
+/** Executes an operation, or sets it aside and returns undefined, because there is nothing to await. */
+export type Executor = (op: Operation) => Promise<void> | undefined;
+
+interface EndedOperation extends Pick<Operation, 'kind' | 'container'> {
+  readonly operation: string;
+  readonly outcome: OperationOutcome;
+}
+
+export interface RunOperations {
+  readonly execute: Executor;
+  readonly outcomes: readonly EndedOperation[];
+  /** Why operations have stopped before their end. */
+  readonly failures: readonly PollProblem[];
+  /** The operations for the background process. */
+  readonly setAside: readonly Operation[];
+}
+
+export function trackOperations(context: ActContext, detach: boolean): RunOperations {
+  const outcomes: EndedOperation[] = [];
+  const failures: PollProblem[] = [];
+  const setAside: Operation[] = [];
+  const execute: Executor = (op) => {
+    if (detach && recordHandOver(context, op)) return void setAside.push(op);
+    return executeOperation(context, op).then(
+      (outcome) => void outcomes.push({ operation: op.id, kind: op.kind, container: op.container, outcome }),
+      (error: unknown) => {
+        rethrowUnlessExpected(error, context.signal);
+        failures.push(problemOf(op, error));
+      },
+    );
+  };
+  return { execute, outcomes, failures, setAside };
+}
+
+/** Resumes the interrupted operations beside `poll`, so that they delay no check, and waits for both. */
+export async function whileResuming<T>(
+  context: ActContext,
+  execute: Executor,
+  poll: () => Promise<T>,
+): Promise<T> {
+  const resumed = context.operations.running().map(async (op) => {
+    if (await tryTakeOver(context, op)) await execute(op);
+  });
+  const polled = poll();
+  await Promise.allSettled([polled, ...resumed]);
+  // The error of an interrupted operation is more informative than that of an interrupted poll.
+  await awaitAll(context, resumed);
+  return polled;
+}
+
+/** Returns false if the operation has ended, or another process is executing it. */
+export async function tryTakeOver(context: ActContext, op: Operation): Promise<boolean> {
+  try {
+    await takeOverOperation(context, op);
+    return true;
+  } catch (error) {
+    if (error instanceof LockedError) return false;
+    throw error;
+  }
+}
+
+/** Whether a failover waits only because running operations have all restore slots. */
+export function isQueued({ kind, gates }: Decision): boolean {
+  return kind === 'wait' && gates.some(({ gate, ok }) => gate === 'turn' && !ok);
+}
+
+function problemOf({ container }: Operation, error: ProxwardenError): PollProblem {
+  const { hint } = error;
+  // Lost quorum has one alert for the whole cluster.
+  if (error instanceof DeferredError && !(error.cause instanceof NoQuorumError) && hint !== undefined)
+    return { ...internalProblem(messageOf(error)), container, next: hint };
+  return internalProblem(hint === undefined ? messageOf(error) : `${messageOf(error)} → ${hint}`);
+}

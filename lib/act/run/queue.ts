@@ -1,0 +1,141 @@
+/**
+ * The work of the background process of `--detach`: executes a run's operations, and starts each queued failover as
+ * soon as the limits allow. The queue is not stored. If the process is killed, the next run resumes its operations from
+ * their journals, and queues the other guests again.
+ */
+import { decide } from '../../decide/decide.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { Operation } from '../../model/operation.ts';
+import { sameOwner } from '../../state/lock/owner.ts';
+import { messageOf, rethrowUnlessExpected } from '../../util/errors.ts';
+import { executeOperation } from '../failover/execute.ts';
+import type { ActContext } from '../operation/context.ts';
+import { observeGuestsFresh } from '../operation/observe-fresh.ts';
+import { waitForSlotChange } from '../operation/restore-slot.ts';
+import { busyGuests } from '../operation/running.ts';
+import { awaitAll, beginAll, inRecoveryOrder, type DueAction } from './batch.ts';
+import { tryTakeOver } from './operations.ts';
+
+/** The first failovers have the API to themselves for this long, unless a slot becomes free. */
+const HEAD_START_MS = 10_000;
+/** A postponed operation is resumed as often as scheduled runs would resume it. */
+const RESUME_MS = 60_000;
+
+export interface Queue {
+  /** Operations that this process owns. */
+  readonly operations: readonly Operation[];
+  /** Guests that wait for a restore slot. */
+  readonly guests: readonly ProtectedGuest[];
+  /** After a change of the inventory, the guests are left to the next run. */
+  readonly hasInventoryChanged: () => Promise<boolean>;
+}
+
+/** Returns whether all operations have succeeded. An error is thrown only after all of them have stopped. */
+export async function workThroughQueue(context: ActContext, queue: Queue): Promise<boolean> {
+  const started: Promise<boolean>[] = [];
+  const running = new Set<Operation>();
+  const start = (op: Operation): void => {
+    running.add(op);
+    const run = executeAndResume(context, op);
+    const end = (): void => {
+      running.delete(op);
+      context.turns.over();
+    };
+    run.then(end, end);
+    started.push(run);
+  };
+  for (const op of queue.operations) start(op);
+  try {
+    if (queue.guests.length > 0) await fillSlots(context, queue, start, running);
+  } finally {
+    await awaitAll(context, started);
+  }
+  return (await Promise.all(started)).every(Boolean);
+}
+
+/** Starts at most one failover for each guest. Its preflight repeats the decision on fresh reads. */
+async function fillSlots(
+  context: ActContext,
+  { guests, hasInventoryChanged }: Queue,
+  start: (op: Operation) => void,
+  running: ReadonlySet<Operation>,
+): Promise<void> {
+  const { operations, state, turns, runtime, signal } = context;
+  await turns.next(runtime.clock, HEAD_START_MS, signal);
+  let known = operations.recent().operations;
+  let waiting = await decideQueued(context, guests);
+  while (waiting.length > 0 && state.read().paused === null && !(await hasInventoryChanged())) {
+    const before = known;
+    known = operations.recent().operations;
+    const changed = changedSince(before, known);
+    // An operator or another run has taken care of these guests.
+    waiting = waiting.filter(({ guest }) => !changed.some(({ container }) => container === guest.name));
+    // What has stopped one failover, such as the node's return, may stop all.
+    if (
+      changed.some(({ kind, status }) => kind === 'failover' && status !== 'running' && status !== 'done')
+    ) {
+      waiting = await decideQueued(
+        context,
+        waiting.map(({ guest }) => guest),
+      );
+      continue;
+    }
+    waiting = await beginAll(context, waiting, start);
+    const [own] = running;
+    if (waiting.length === 0 || own === undefined) return;
+    await waitForSlotChange(
+      context,
+      known.every((op) => op.status !== 'running' || sameOwner(op.lease, own.lease)),
+    );
+  }
+}
+
+/** The operations that have started or ended. */
+function changedSince(before: readonly Operation[], now: readonly Operation[]): Operation[] {
+  const statuses = new Map(before.map(({ id, status }) => [id, status]));
+  return now.filter(({ id, status }) => statuses.get(id) !== status);
+}
+
+/** The failovers that these guests need now. Scheduled runs report and handle every other decision. */
+async function decideQueued(context: ActContext, guests: readonly ProtectedGuest[]): Promise<DueAction[]> {
+  if (guests.length === 0) return [];
+  const { inventory, state, runtime } = context;
+  const { busy, pendingCopies } = busyGuests(context);
+  const observation = await observeGuestsFresh(context, guests, { neighbours: true });
+  const now = runtime.clock.now();
+  const names = new Set(guests.map(({ name }) => name));
+  const decisions = decide({
+    inventory,
+    observation,
+    state: state.read(),
+    now,
+    busy,
+    pendingCopies,
+    waitsForSlots: true,
+  });
+  return inRecoveryOrder(
+    context,
+    decisions.filter(({ container, kind }) => kind === 'failover' && names.has(container)),
+  );
+}
+
+/**
+ * Returns whether the operation has succeeded. No run can resume it while this process lives, so after a postponement
+ * it is resumed here, for as long as other operations keep the process alive.
+ */
+async function executeAndResume(context: ActContext, op: Operation): Promise<boolean> {
+  const { turns, runtime, reporter, signal } = context;
+  const { clock } = runtime;
+  do {
+    try {
+      return (await executeOperation(context, op)).status === 'done';
+    } catch (error) {
+      rethrowUnlessExpected(error, signal);
+      reporter.report({ kind: 'note', level: 'warn', container: null, text: messageOf(error) });
+    }
+    const stoppedAt = clock.now();
+    for (let waited = 0; waited < RESUME_MS && !turns.isIdle(); waited = Math.abs(clock.now() - stoppedAt))
+      await turns.next(clock, RESUME_MS - waited, signal);
+  } while (!turns.isIdle() && (await tryTakeOver(context, op)));
+  return false;
+}

@@ -1,0 +1,131 @@
+/** The tasks at the end of a run. No failover and no alert waits for them. */
+import { checkJobCoverage } from '../../act/backup/job-coverage.ts';
+import { releaseBackups } from '../../act/backup/release.ts';
+import { suspensionOf, type DecidedPoll, type RunResult } from '../../act/check-and-failover.ts';
+import { checkPairs } from '../../act/fence/check-pairs.ts';
+import { watchPlugs } from '../../act/fence/watch-plugs.ts';
+import { busyGuests } from '../../act/operation/running.ts';
+import { removeRedundantCopies } from '../../act/original/auto-cleanup.ts';
+import { returnOnboot } from '../../act/original/return-onboot.ts';
+import { recordAvailability } from '../../act/run/availability.ts';
+import { renewInstanceNotes } from '../../act/run/instance-notes.ts';
+import { rememberReplicas } from '../../act/run/remember-replicas.ts';
+import { saveConfigs } from '../../act/run/save-configs.ts';
+import { isLeftToPeer } from '../../decide/instances.ts';
+import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
+import type { Session } from '../session.ts';
+import { startOwedBackup } from './owed-backup.ts';
+
+/**
+ * - `all guests`: the run was not limited to some guests.
+ * - `valid inventory`: no fallback replaces an invalid one. Every task that deletes something needs this.
+ * - `quiet run`: no failures are being counted, and the run has not acted.
+ */
+type Condition = 'all guests' | 'valid inventory' | 'quiet run';
+
+interface FinishedRun extends RunResult {
+  /** The poll that counted toward the failure thresholds. */
+  readonly counted: DecidedPoll;
+  /** Guests with a running operation. */
+  readonly busy: ReadonlyMap<string, string>;
+  /** Whether a pause, a maintenance or an outdated view forbids changes to this guest. */
+  readonly isHeld: (name: string) => boolean;
+}
+
+export interface HousekeepingTask {
+  /** Follows "cannot" in an error message. */
+  readonly name: string;
+  readonly needs: readonly Condition[];
+  /** May return errors that did not stop the task. */
+  readonly run: (session: Session, run: FinishedRun) => Promise<readonly string[] | void> | void;
+}
+
+/** features/each-run.ts adds the tasks of the features. */
+export const CORE_TASKS: readonly HousekeepingTask[] = [
+  { name: 'renew the instance notes', needs: [], run: (s, run) => renewInstanceNotes(s, run.observation) },
+  { name: 'save the configs of copies', needs: [], run: (s, run) => saveConfigs(s, run.observation) },
+  { name: 'list the replicas', needs: [], run: (s, run) => rememberReplicas(s, run.observation) },
+  { name: 'check the backup jobs', needs: [], run: (s, run) => checkJobCoverage(s, visibleClusters(run)) },
+  {
+    name: 'delete old copies',
+    needs: ['all guests', 'valid inventory'],
+    run: (s, run) =>
+      removeRedundantCopies(s, run.observation, (name) => isBusyOrHeld(run, name) || isOfPeer(run, name)),
+  },
+  {
+    name: 'restore onboot',
+    needs: ['all guests', 'valid inventory'],
+    run: (s, run) => returnOnboot(s, run.observation, run.busy),
+  },
+  {
+    name: 'release protected backups',
+    needs: ['all guests', 'valid inventory', 'quiet run'],
+    run: (s, run) => releaseBackups(s, (name) => isBusyOrHeld(run, name)),
+  },
+  { name: 'read the plugs', needs: [], run: (s, run) => watchPlugs(s, run.observation) },
+  { name: 'check the pairs', needs: [], run: (s, run) => checkPairs(s, run.observation) },
+  {
+    name: 'record the availability',
+    needs: [],
+    run: (s, { counted }) => recordAvailability(s, counted.observation, counted.decisions, counted.moving),
+  },
+  { name: 'save the inventory', needs: ['all guests', 'valid inventory'], run: (s) => s.saveLastValid() },
+  { name: 'repeat a postponed backup', needs: ['all guests'], run: startOwedBackup },
+];
+
+/** Runs the tasks whose conditions are met, and returns their errors. A failed task does not stop the others. */
+export async function keepHouse(
+  session: Session,
+  tasks: readonly HousekeepingTask[],
+  {
+    result,
+    counted,
+    isFull,
+  }: { readonly result: RunResult; readonly counted: DecidedPoll; readonly isFull: boolean },
+): Promise<string[]> {
+  const isMet: Record<Condition, boolean> = {
+    'all guests': isFull,
+    'valid inventory': session.inventory.standIn === undefined,
+    'quiet run': isQuietRun(result),
+  };
+  const finished: FinishedRun = {
+    ...result,
+    counted,
+    // The run may have started or ended operations since its poll.
+    busy: busyGuests(session).busy,
+    isHeld: (name) => suspensionOf(session, result.observation, name) !== null,
+  };
+  const errors: string[] = [];
+  for (const { name, needs, run } of tasks) {
+    if (!needs.every((condition) => isMet[condition])) continue;
+    try {
+      errors.push(...((await run(session, finished)) ?? []));
+    } catch (error) {
+      rethrowUnlessStepFailed(error, session.signal);
+      errors.push(`cannot ${name}: ${messageOf(error)}${error.hint === undefined ? '' : ` → ${error.hint}`}`);
+    }
+  }
+  return errors;
+}
+
+function isQuietRun({ decisions, outcomes, observation }: RunResult): boolean {
+  return (
+    outcomes.length === 0 &&
+    decisions.every(({ kind }) => kind === 'none' || kind === 'blocked') &&
+    Object.values(observation.clusters).every(({ quorate }) => quorate)
+  );
+}
+
+function visibleClusters({ observation }: RunResult): Set<string> {
+  return new Set(
+    Object.values(observation.clusters).flatMap(({ via, cluster }) => (via === null ? [] : [cluster])),
+  );
+}
+
+function isBusyOrHeld({ busy, isHeld }: FinishedRun, name: string): boolean {
+  return busy.has(name) || isHeld(name);
+}
+
+function isOfPeer({ decisions }: RunResult, name: string): boolean {
+  return decisions.some((decision) => decision.container === name && isLeftToPeer(decision));
+}

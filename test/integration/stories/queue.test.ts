@@ -1,0 +1,121 @@
+/** A node with more guests than restore slots fails, and the service runs with `--detach`. */
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import type { Operation } from '../../../lib/model/operation.ts';
+import { openOperations } from '../../../lib/state/operations.ts';
+import { genuineStage, inventoryOf, type Setup } from '../../bench/genuine.ts';
+import { here } from '../../scenarios/harness/programs.ts';
+import type { Stage } from '../../scenarios/harness/stage.ts';
+import { carryOut } from '../../scenarios/harness/steps.ts';
+
+const GUESTS = 7;
+const SETUP: Setup = { sizeMiB: 2048, guests: GUESTS };
+/** Two restores run at a time, and two failovers are prepared meanwhile. */
+const FIRST = 4;
+
+async function play(stage: Stage, ...steps: string[]): Promise<void> {
+  for (const step of steps) await carryOut(stage, step);
+}
+
+/** A stage whose next run finds the failovers due. */
+async function afterPowerCut(t: TestContext, setup = SETUP): Promise<Stage> {
+  const stage = genuineStage(setup);
+  t.after(() => stage.close());
+  stage.program = here;
+  await play(stage, 'cron', 'kill pve1', 'cron 2');
+  return stage;
+}
+
+function failovers(stage: Stage): Operation[] {
+  const { operations } = openOperations(stage.stateOf('a'), { clock: stage.clock }).list();
+  return operations.filter(({ kind }) => kind === 'failover');
+}
+
+async function assertEachMovedOnce(stage: Stage, { processes }: { processes: number }): Promise<void> {
+  await play(stage, 'join', `expect ${GUESTS} calls of /POST .nodes.pve[23].lxc vmid/`);
+  const all = failovers(stage);
+  assert.deepEqual(
+    all.map(({ status }) => status),
+    Array<string>(GUESTS).fill('done'),
+  );
+  assert.equal(stage.labs.running().length, GUESTS);
+  assert.equal(new Set(all.map(({ lease }) => lease.pid)).size, processes);
+}
+
+/** Each restore ends at most a few seconds more than its 24 s after the one whose slot it takes. */
+function assertSlotsFull({ lab }: Stage): void {
+  const ends = lab.events.filter(({ text }) => text.includes(' restored from ')).map(({ at }) => at);
+  const gaps = ends.slice(2).map((at, n) => at - (ends[n] ?? 0));
+  assert.ok(Math.max(...gaps) < 28_000, gaps.join(', '));
+}
+
+test('one background process keeps the restore slots full while the runs continue', async (t) => {
+  const stage = await afterPowerCut(t);
+  await play(stage, 'cron 2 --detach');
+  await assertEachMovedOnce(stage, { processes: 1 });
+  assertSlotsFull(stage);
+});
+
+test('a failover that is confirmed on the phone keeps the slots full', async (t) => {
+  const stage = await afterPowerCut(t, { ...SETUP, isManual: true });
+  await play(
+    stage,
+    'cron 2 --detach',
+    'press /Review/',
+    'cron --detach',
+    'join',
+    'press /cord/',
+    'cron 2 --detach',
+  );
+  await assertEachMovedOnce(stage, { processes: 1 });
+  assertSlotsFull(stage);
+});
+
+test('after the process is killed, one run resumes its operations and its queue', async (t) => {
+  const stage = await afterPowerCut(t);
+  await play(stage, 'cron --detach', 'wait 15s', 'systemd ends what is left', 'cron --detach');
+  await assertEachMovedOnce(stage, { processes: 1 });
+});
+
+test('a queued guest that an operator fails over is not moved again', async (t) => {
+  const stage = await afterPowerCut(t);
+  await play(stage, 'cron --detach', 'wait 15s', 'run failover web-7 --yes');
+  await assertEachMovedOnce(stage, { processes: 2 });
+});
+
+test('a pause ends the queue', async (t) => {
+  const stage = await afterPowerCut(t);
+  await play(stage, 'cron --detach', 'wait 15s', 'run pause', 'join');
+  assert.deepEqual(
+    failovers(stage).map(({ status }) => status),
+    ['done', 'done', 'cancelled', 'cancelled'],
+  );
+});
+
+test('queued guests stay on their node when it returns', async (t) => {
+  const stage = await afterPowerCut(t);
+  await play(stage, 'cron --detach', 'wait 12s', 'plug pve1 on', 'join', 'expect running web-7 on pve1');
+  assert.ok(failovers(stage).every(({ container }) => container !== 'web-7'));
+});
+
+test('a changed inventory leaves the queue to the next run', async (t) => {
+  const stage = await afterPowerCut(t);
+  await play(stage, 'cron --detach', 'wait 15s');
+  stage.inventory(inventoryOf(SETUP).replace('auto: true', 'auto: false'));
+  await play(stage, 'join');
+  assert.equal(failovers(stage).length, FIRST);
+});
+
+test('the process resumes an operation that had to stop, because no run can', async (t) => {
+  const stage = await afterPowerCut(t);
+  await play(stage, 'cron --detach', 'wait 15s');
+  await play(stage, `disk full for ${failovers(stage)[0]?.id}.json`, 'wait 20s', 'disk well');
+  await assertEachMovedOnce(stage, { processes: 1 });
+});
+
+test('a misreporting plug of another node does not delay the fence', async (t) => {
+  const stage = await afterPowerCut(t, { ...SETUP, guests: 1 });
+  await play(stage, 'plug pve3 bypassed', 'cron --detach', 'expect said /not trusted/', 'join');
+  const fenced = stage.lab.events.find(({ text }) => text === 'plug of pve1: switched off');
+  assert.ok((fenced?.at ?? Infinity) - (failovers(stage)[0]?.createdAt ?? 0) < 8_000);
+});
