@@ -47,7 +47,10 @@ export class RealDriver implements Driver {
   readonly #cluster: Cluster;
   readonly #server = createServer((incoming, response) => {
     readText(incoming)
-      .then((body) => this.devices.handle(incoming.url ?? '', body))
+      .then((body) => {
+        if (incoming.url === '/notify') this.log(`notification: ${body}`);
+        return this.devices.handle(incoming.url ?? '', body);
+      })
       .then(
         (body) => response.end(body),
         (error: unknown) => response.writeHead(500).end(messageOf(error)),

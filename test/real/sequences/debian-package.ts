@@ -1,70 +1,24 @@
-/**
- * The manual as root follows it, from `apt install` to `apt remove`: with the nodes' own Node.js and systemd, the
- * inventory as `init` writes it, and no plug. In a cluster the last node is the ProxWarden host. Stand-alone nodes form
- * a mutual pair.
- */
+/** The manual as root follows it, from `apt install` to `apt remove`. */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { pathOf } from '../cluster.ts';
-import type { Answers } from '../driver.ts';
+import { DEFAULT_SETUP, failOver, hostsOf, paste, setUp } from '../default-setup.ts';
 import type { Guest } from '../guest.ts';
-import { allowSsh, exposeDevices, installDeb, run } from '../on-nodes.ts';
+import { run } from '../on-nodes.ts';
 import { Sequence, type Context } from '../sequence.ts';
 
-const PATIENT = { seconds: 420, everySeconds: 2 };
-const OPTIONS = {
-  topologies: ['three', 'standalone'],
-  access: ['token'],
-  onlyByName: true,
-  needsRealNodes: true,
-} as const;
-
-export const debianPackage = new Sequence('debian-package', OPTIONS, async (t) => {
+export const debianPackage = new Sequence('debian-package', DEFAULT_SETUP, async (t) => {
   const { cluster, nodes, step } = t;
   const [home, second, survivor = second] = nodes;
-  const isPair = t.topology === 'standalone';
-  const hosts = isPair ? nodes : ([survivor] as const);
   const web = await t.createContainer('web', { node: home });
   const db = await t.createContainer('db', { node: second });
 
-  await step('apt install', () => installDeb(t, hosts));
+  await setUp(t);
 
-  await step('init, and the commands that it prints', async () => {
-    const { output } = await run(t, hosts[0], 'init', { answers: initAnswers(t, await exposeDevices(t)) });
-    if (isPair) {
-      await allowSsh(t, second, home);
-      await paste(t, second, /as root:\n((?: {2}.*\n?)+)/.exec(output)?.[1]);
-    } else {
-      const { stdout } = await run(t, survivor, 'init --boot-hold');
-      for (const node of nodes) await paste(t, node, stdout);
-    }
+  await step('audit predicts a recovery', async () => {
+    assert.match((await run(t, survivor, 'audit', { exit: 'any' })).output, /web would wait for you/);
   });
 
-  await step('doctor finds no failure, and audit predicts a recovery', async () => {
-    // Warnings depend on the site, such as one about its canaries.
-    const report = async (line: string): Promise<string> =>
-      (await run(t, survivor, line, { exit: 'any' })).output;
-    // Each node of a pair must first see that the other has turned onboot off.
-    await t.until('doctor passes', async () => /^(0 failures|No problems)/m.test(await report('doctor')), {
-      everySeconds: 30,
-    });
-    assert.match(await report('audit'), /web would wait for you/);
-  });
-
-  await step(`${home} fails, and the command in the alert recovers web`, async () => {
-    await web.write('not backed up');
-    const command = await notifiedCommand(t, 'failover', () => cluster.crash(home));
-    assert.deepEqual(web.copies(), []);
-    await run(t, survivor, command, { answers: [[/powered off\?/, 'yes']] });
-    await web.expect({ marker: 'web' });
-    await web.write('on the copy');
-  });
-
-  const failback = await step(`${home} returns`, async () => {
-    const command = await notifiedCommand(t, 'failback', () => cluster.powerOn(home));
-    await cluster.untilOnline();
-    return command;
-  });
+  const failback = await failOver(t, web);
 
   await step('the service stops an original that another tool starts', async () => {
     await startOriginal(t, web, home);
@@ -77,7 +31,7 @@ export const debianPackage = new Sequence('debian-package', OPTIONS, async (t) =
   });
 
   await step('apt remove', async () => {
-    for (const host of hosts) {
+    for (const host of hostsOf(t)) {
       await paste(t, host, 'apt-get remove -y proxwarden');
       assert.equal(
         await paste(
@@ -111,40 +65,4 @@ async function startOriginal(t: Context, guest: Guest, node: string): Promise<vo
     t.note(`the original ran for ${Math.round((t.now() - since) / 1000)} s`);
   });
   await t.until('onboot is off', async () => (await t.cluster.config(original))['onboot'] !== 1);
-}
-
-function initAnswers({ site }: Context, devicesUrl: string): Answers {
-  return [
-    [/Address of the second node/, site.nodes[1]?.address ?? ''],
-    [/Does the fingerprint match/, 'yes'],
-    [/Password of root/, readFileSync(site.passwordFile, 'utf8').replace(/\n$/, '')],
-    [/Where should alerts go/, 'webhook'],
-    [/URL of the webhook/, `${devicesUrl}/notify`],
-    // Enter accepts every default.
-    [/\[[^/]+\] *$/, ''],
-  ];
-}
-
-/** Runs a shell command as root, and adds its output to the transcript. */
-async function paste(t: Context, node: string, command: string | undefined): Promise<string> {
-  assert.ok(command !== undefined, 'no command was printed');
-  const output = await t.cluster.root(node, `exec 2>&1; ${command}`, () => undefined);
-  t.proxwarden.terminal.log(output);
-  return output;
-}
-
-/** Causes `event`, waits for a notification that names the command `verb`, and returns that with its arguments. */
-async function notifiedCommand(t: Context, verb: string, event: () => Promise<void>): Promise<string> {
-  const { notifications, terminal } = t.proxwarden;
-  const before = notifications.length;
-  const received = (): string =>
-    notifications
-      .slice(before)
-      .map(({ title, text }) => `${title}\n${text}`)
-      .join('\n\n');
-  const pattern = new RegExp(`\`proxwarden (${verb} [^\`]+)\``);
-  await event();
-  return t
-    .until(`a notification names ${verb}`, () => pattern.exec(received())?.[1], PATIENT)
-    .finally(() => terminal.log(received()));
 }

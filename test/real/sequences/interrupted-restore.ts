@@ -2,31 +2,16 @@
 import assert from 'node:assert/strict';
 import type { Guest } from '../guest.ts';
 import { Sequence, type Context } from '../sequence.ts';
+import { addBallast, slowDownRestores, untilRestoring } from '../slow-restores.ts';
 
 const FIRST_COPY = 1_000_000;
-
-/** Makes restores take about half a minute, until the returned function is called. */
-async function slowDownRestores({ cluster, site, nodes, defer }: Context): Promise<() => Promise<unknown>> {
-  const limit = (option: string): Promise<string> =>
-    cluster.root(nodes[1], `pvesm set ${site.storage.local} ${option}`, () => undefined);
-  const lift = (): Promise<unknown> => limit('--delete bwlimit');
-  await limit('--bwlimit restore=100');
-  defer(() => cluster.untilOnline(nodes[1]).then(lift));
-  return lift;
-}
 
 /** Creates a guest on the first node, with enough data to interrupt its restore, and protects it. */
 async function protectedGuest(t: Context): Promise<Guest> {
   const web = await t.createContainer('web', { node: t.nodes[0] });
-  const fill = `pct exec ${web.vmid} -- dd if=/dev/urandom of=/ballast bs=1M count=2`;
-  await t.cluster.root(t.nodes[0], fill, () => undefined);
+  await addBallast(t, web);
   await t.step('set up', () => t.proxwarden.setUp());
   return web;
-}
-
-async function untilRestoring({ cluster, sleep, isReal }: Context, node: string): Promise<void> {
-  await cluster.untilTask(node, 'vzrestore');
-  await sleep(isReal ? 5 : 0.5);
 }
 
 /** Polls until the leftovers are gone. With a token alone that takes the commands that ProxWarden names. */
