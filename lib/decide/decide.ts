@@ -15,6 +15,7 @@ import { existingReservations } from './target/reservations.ts';
 import { hostNetworkHealth, verdictOf, type HostNetworkHealth } from './health/verdict.ts';
 import { serializeRestarts, errorResponsesLast } from './restart-order.ts';
 import type { DecideInput, Assessment } from './decision-input.ts';
+import { sharedSignsOfLife } from './nodes/signs-of-life.ts';
 import { decideGuest } from './decide-guest.ts';
 
 /** The guests that are not `mode: off`, by priority and name. */
@@ -73,6 +74,7 @@ export function decide(input: DecideInput, assessWith = assess): Decision[] {
   const reserved = existingReservations(input.observation, input.pendingCopies);
   const chosen = new Map<string, Target>();
   const decisions = new Map<string, Decision>();
+  const signOfLife = sharedSignsOfLife();
   const decidedNow: string[] = [];
   const neighbours = { ...input.neighbours, ...input.inventory.guests };
   const assessments = assessWith(input.inventory, input.observation, input.state);
@@ -80,7 +82,16 @@ export function decide(input: DecideInput, assessWith = assess): Decision[] {
     const { guest } = assessment;
     if (input.request !== undefined && input.request.container !== guest.name) continue;
     const record = input.state.containers[guest.name] ?? emptyGuestState();
-    const guestCase = { ...input, ...assessment, record, neighbours, decidedNow, reserved, chosen };
+    const guestCase = {
+      ...input,
+      ...assessment,
+      record,
+      neighbours,
+      decidedNow,
+      reserved,
+      chosen,
+      signOfLife,
+    };
     const decision = decideGuest(guestCase);
     if (decision.action !== null && decision.kind === 'failover')
       decidedNow.push(nodeNeedingFence(guestCase) ?? guest.name);

@@ -1,4 +1,5 @@
 /** The input of a decision: everything that a run knows, and the part that concerns one guest. */
+import type { WithSignsOfLife } from './nodes/signs-of-life.ts';
 import type { Situation } from '../model/situation.ts';
 import type { ProtectedGuest, Inventory, Target } from '../model/inventory/inventory.ts';
 import type { GuestState } from '../model/state/state.ts';
@@ -30,7 +31,7 @@ export interface Assessment {
 }
 
 /** Everything that a decision on one guest needs. */
-export interface GuestCase extends DecideInput, Assessment {
+export interface GuestCase extends DecideInput, Assessment, WithSignsOfLife {
   readonly record: GuestState;
   readonly neighbours: Inventory['guests'];
   /** This run's earlier failovers, as the limits count them: powered-off nodes (`cluster/node`) and guest names. */

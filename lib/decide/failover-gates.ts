@@ -121,6 +121,7 @@ export function proofGate(
       observation: seen,
       probes: how.isSource ? probes : [],
       confirmCommand: how.isSource ? failoverNodeCommand(input.inventory, other) : undefined,
+      signOfLife: input.signOfLife,
       inventory: input.inventory,
       state: input.state,
       now,

@@ -40,11 +40,6 @@ export async function protectPreOutageBackups(
     (record) => !record.down && record.kept === undefined && !hasJustFailed(record, observation),
   );
   if (isQuiet || now.paused !== null) return now;
-  const unreachableStorages = new Set<string>();
-  const ifStorageReachable = async (backup: PreOutageBackup, ask: () => Promise<boolean>): Promise<void> => {
-    const place = `${backup.cluster}/${storageOf(backup.volid)}`;
-    if (!unreachableStorages.has(place) && !(await ask())) unreachableStorages.add(place);
-  };
   const assessments = assessWith(inventory, observation, now).filter(
     ({ guest }) => !busy.has(guest.name) && guest.mode === 'protect',
   );
@@ -55,16 +50,19 @@ export async function protectPreOutageBackups(
       : [],
   );
   const backups = [...observation.backups, ...(await listEarly(context, observation, justFailed))];
+  const changes: EntryChange[] = [];
+  const requests: ProtectionRequest[] = [];
   for (const { guest, copies } of assessments) {
     const record = now.containers[guest.name];
     const { current } = copies;
     if (record === undefined || current === null) continue;
-    const guestContext = { ...context, observation, guest };
+    const guestContext = { ...context, observation, guest, changes };
     for (const kept of record.kept ?? []) {
-      const entry = await settleSuspicion(guestContext, kept, record, current);
-      if (entry.released === true) await ifStorageReachable(entry, () => release(guestContext, entry));
-      else if (entry.pending === true) await ifStorageReachable(entry, () => protect(guestContext, entry));
-      else await recordHealthySince(guestContext, entry, record.verdict);
+      const entry = settleSuspicion(guestContext, kept, record, current);
+      if (entry.released === true) requests.push({ entry, send: () => release(guestContext, entry) });
+      else if (entry.pending === true)
+        requests.push({ entry, send: () => protect(guestContext, entry, entry) });
+      else recordHealthySince(guestContext, entry, record.verdict);
     }
     const since = healthyUntil(record);
     if (since === null || !(record.down || justFailed.includes(guest))) continue;
@@ -74,11 +72,31 @@ export async function protectPreOutageBackups(
       lastBackupBefore(since, backups, rules) ?? lastBackupBefore(record.downSince ?? since, backups, rules);
     if (last === null || last.protected) continue;
     const backup = { cluster: last.cluster, volid: last.volid };
-    if (record.kept?.some((kept) => kept.pending === true && isSameArchive(kept, backup)) === true) continue;
+    const before = record.kept?.find((kept) => isSameArchive(kept, backup));
+    if (before?.pending === true) continue;
     const entry = record.down ? backup : { ...backup, suspectedAt: since };
-    await ifStorageReachable(entry, () => protect(guestContext, entry));
+    if (before === undefined) setEntry(guestContext, entry, { ...entry, pending: true });
+    requests.push({ entry, send: () => protect(guestContext, entry, before) });
   }
+  // All intents are stored first, so that the next run knows about each protection if this process is killed.
+  await storeChanges(context, changes.splice(0));
+  await sendAll(requests);
+  await storeChanges(context, changes);
   return state.read();
+}
+
+interface ProtectionRequest {
+  readonly entry: PreOutageBackup;
+  /** Returns false if the storage did not respond. */
+  readonly send: () => Promise<boolean>;
+}
+
+async function sendAll(requests: readonly ProtectionRequest[]): Promise<void> {
+  const unreachable = new Set<string>();
+  for (const { entry, send } of requests) {
+    const storage = `${entry.cluster}/${storageOf(entry.volid)}`;
+    if (!unreachable.has(storage) && !(await send())) unreachable.add(storage);
+  }
 }
 
 /** Whether this run has counted the guest's first failure. */
@@ -108,17 +126,17 @@ async function listEarly(
 }
 
 /** Returns the entry, confirmed if the failed check has turned out to be an outage, and released if it has not. */
-async function settleSuspicion(
+function settleSuspicion(
   context: GuestContext,
   kept: PreOutageBackup,
   { down, failures }: GuestState,
   current: Copy,
-): Promise<PreOutageBackup> {
+): PreOutageBackup {
   const { suspectedAt, ...confirmed } = kept;
   if (suspectedAt === undefined) return kept;
   // An operator may fail the guest over before it is declared down.
   if (!down && current.since <= suspectedAt) return failures === 0 ? { ...kept, released: true } : kept;
-  await storeEntry(context, kept, confirmed);
+  setEntry(context, kept, confirmed);
   if (confirmed.pending !== true) reportProtected(context, confirmed);
   return confirmed;
 }
@@ -128,37 +146,51 @@ async function settleSuspicion(
  * it, and leaves the release to this module.
  */
 export async function keepInsteadOfDamaged(
-  context: EntryContext,
+  context: ActContext & { readonly guest: ProtectedGuest },
   backup: PreOutageBackup,
   isOurs: boolean,
 ): Promise<void> {
   const state = context.state.read();
-  for (const kept of state.containers[context.guest.name]?.kept ?? [])
-    if (isMarkedDamaged(state, kept.volid)) await storeEntry(context, kept, { ...kept, released: true });
-  if (isOurs) await storeEntry(context, backup, backup);
+  const { name: guest } = context.guest;
+  const released = (state.containers[guest]?.kept ?? [])
+    .filter(({ volid }) => isMarkedDamaged(state, volid))
+    .map((kept) => ({ guest, backup: kept, now: { ...kept, released: true as const } }));
+  await storeChanges(context, [...released, ...(isOurs ? [{ guest, backup, now: backup }] : [])]);
 }
 
-type EntryContext = ActContext & { readonly guest: ProtectedGuest };
-type GuestContext = EntryContext & { readonly observation: Observation };
+interface EntryChange {
+  readonly guest: string;
+  readonly backup: PreOutageBackup;
+  /** The new entry; null: it is removed. */
+  readonly now: PreOutageBackup | null;
+}
 
-/** Returns false if it is unknown whether the backup is protected. */
-async function protect(context: GuestContext, entry: PreOutageBackup): Promise<boolean> {
-  const { guest, state, reporter } = context;
+interface GuestContext extends ActContext {
+  readonly guest: ProtectedGuest;
+  readonly observation: Observation;
+  /** Collected for all guests, because each write rewrites the whole state. */
+  readonly changes: EntryChange[];
+}
+
+/** Returns false if it is unknown whether the backup is protected. `before`: its entry from an earlier run. */
+async function protect(
+  context: GuestContext,
+  entry: PreOutageBackup,
+  before: PreOutageBackup | undefined,
+): Promise<boolean> {
+  const { guest, reporter } = context;
   const { pending: _pending, ...backup } = entry;
-  const before = state.read().containers[guest.name]?.kept?.find((kept) => isSameArchive(kept, backup));
   const isSuspected = backup.suspectedAt !== undefined;
   // A single failed check does not change what is kept for an outage.
   if (isSuspected && before !== undefined && before.suspectedAt === undefined) return true;
-  // Record it first, so that the next run knows about the protection if this process is killed now.
-  if (before === undefined) await storeEntry(context, backup, { ...backup, pending: true });
   const result = await setProtection(context, backup, true);
   if (result === 'unknown' || result === 'locked') return result === 'locked';
   if (result === 'done') {
-    await storeEntry(context, backup, backup);
+    setEntry(context, backup, backup);
     if (!isSuspected) reportProtected(context, backup);
-  } else if (isSuspected) await storeEntry(context, backup, null);
+  } else if (isSuspected) setEntry(context, backup, null);
   else if (before?.refused !== result.refused) {
-    await storeEntry(context, backup, { ...backup, ...result, pruned: await wouldBePruned(context, backup) });
+    setEntry(context, backup, { ...backup, ...result, pruned: await wouldBePruned(context, backup) });
     const text = `${backup.volid} predates the outage but could not be protected from pruning (${result.refused})`;
     reporter.report({ kind: 'note', level: 'warn', container: guest.name, text });
   }
@@ -174,7 +206,7 @@ function reportProtected({ guest, reporter }: GuestContext, { volid }: PreOutage
 async function release(context: GuestContext, backup: PreOutageBackup): Promise<boolean> {
   const result = backup.refused === undefined ? await setProtection(context, backup, false) : 'done';
   if (result === 'unknown' || result === 'locked') return result === 'locked';
-  await storeEntry(context, backup, null);
+  setEntry(context, backup, null);
   // Its protection was not reported either.
   if (result === 'done' && backup.suspectedAt !== undefined) return true;
   const text =
@@ -232,38 +264,38 @@ async function wouldBePruned(
 }
 
 /** Records since when the service has been healthy. Each failure restarts the one-day period. */
-async function recordHealthySince(
-  context: GuestContext,
-  kept: PreOutageBackup,
-  verdict: Verdict | null,
-): Promise<void> {
+function recordHealthySince(context: GuestContext, kept: PreOutageBackup, verdict: Verdict | null): void {
   const { mendedAt, ...broken } = kept;
-  if (verdict?.kind === 'unhealthy' && mendedAt !== undefined) await storeEntry(context, kept, broken);
+  if (verdict?.kind === 'unhealthy' && mendedAt !== undefined) setEntry(context, kept, broken);
   if (verdict?.kind === 'healthy' && mendedAt === undefined)
-    await storeEntry(context, kept, { ...kept, mendedAt: context.runtime.clock.now() });
+    setEntry(context, kept, { ...kept, mendedAt: context.runtime.clock.now() });
 }
 
-/** Stores `now` as the new entry of a kept backup; null: removes the entry. */
-async function storeEntry(
-  { guest, state }: EntryContext,
-  backup: PreOutageBackup,
-  now: PreOutageBackup | null,
-): Promise<void> {
+function setEntry({ guest, changes }: GuestContext, backup: PreOutageBackup, now: EntryChange['now']): void {
+  changes.push({ guest: guest.name, backup, now });
+}
+
+async function storeChanges({ state }: ActContext, changes: readonly EntryChange[]): Promise<void> {
+  if (changes.length === 0) return;
   await state.update((s) => {
-    const record = s.containers[guest.name];
-    if (record === undefined) return;
-    const before = record.kept ?? [];
-    const old = before.find((earlier) => isSameArchive(earlier, backup));
-    let kept = before.flatMap((earlier) => (earlier === old ? (now ?? []) : [earlier]));
-    if (now !== null && old === undefined) kept.push(now);
-    // After several outages, keep only the backups from before the first and the last: a token may protect only five.
-    if (now !== null && isOfOutage(now) && (old === undefined || !isOfOutage(old))) {
-      const first = kept.find(isOfOutage);
-      kept = kept.map((each) => (each === first || each === now ? each : { ...each, released: true }));
-    }
-    if (kept.length > 0) record.kept = kept;
-    else delete record.kept;
+    for (const change of changes) applyChange(s, change);
   });
+}
+
+function applyChange({ containers }: State, { guest, backup, now }: EntryChange): void {
+  const record = containers[guest];
+  if (record === undefined) return;
+  const before = record.kept ?? [];
+  const old = before.find((earlier) => isSameArchive(earlier, backup));
+  let kept = before.flatMap((earlier) => (earlier === old ? (now ?? []) : [earlier]));
+  if (now !== null && old === undefined) kept.push(now);
+  // After several outages, keep only the backups from before the first and the last: a token may protect only five.
+  if (now !== null && isOfOutage(now) && (old === undefined || !isOfOutage(old))) {
+    const first = kept.find(isOfOutage);
+    kept = kept.map((each) => (each === first || each === now ? each : { ...each, released: true }));
+  }
+  if (kept.length > 0) record.kept = kept;
+  else delete record.kept;
 }
 
 function isOfOutage({ suspectedAt, released }: PreOutageBackup): boolean {

@@ -21,12 +21,15 @@ export function standbyJournals(context: JournalContext): OperationStore {
 
 /** Estimates durations from all journals of failovers, drills and standbys. Throws StateError. */
 export function estimatorFromJournals(context: JournalContext): DurationEstimator {
-  return createEstimator(
-    (['operations', 'drills', 'standbys'] as const).flatMap(
-      (folder) => openJournals(context, folder).list().operations,
-    ),
-  );
+  const stores =
+    storesForEstimates.get(context.state) ??
+    (['operations', 'drills', 'standbys'] as const).map((folder) => openJournals(context, folder));
+  storesForEstimates.set(context.state, stores);
+  return createEstimator(stores.flatMap((store) => store.list().operations));
 }
+
+/** By a session's state. A store reads its journals each time, but validates only those that have changed. */
+const storesForEstimates = new WeakMap<JournalContext['state'], readonly OperationStore[]>();
 
 function openJournals(
   { state, runtime }: JournalContext,

@@ -171,16 +171,22 @@ export async function applyObservation(
 /** A guest that is failed over is down, even if the failover begins before its grace period has ended. */
 export async function markFailoversDown(context: ActContext, decisions: readonly Decision[]): Promise<void> {
   const { state, runtime } = context;
-  for (const { container: name, kind, verdict } of decisions) {
-    if (kind !== 'failover' || verdict.kind !== 'unhealthy') continue;
-    const before = state.read().containers[name];
-    if (before === undefined || before.down) continue;
-    const { containers } = await state.update((s) => {
+  const { containers } = state.read();
+  const due = decisions.flatMap(({ container: name, kind, verdict }) => {
+    const before = containers[name];
+    return kind === 'failover' && verdict.kind === 'unhealthy' && before?.down === false
+      ? [{ name, before }]
+      : [];
+  });
+  if (due.length === 0) return;
+  const after = await state.update((s) => {
+    for (const { name, before } of due) {
       const record = s.containers[name] ?? before;
       s.containers[name] = { ...record, down: true, downSince: record.downSince ?? record.firstFailureAt };
-    });
-    reportGuestChanges(context, name, before, containers[name] ?? before, true, runtime.clock.now());
-  }
+    }
+  });
+  for (const { name, before } of due)
+    reportGuestChanges(context, name, before, after.containers[name] ?? before, true, runtime.clock.now());
 }
 
 /** Records what each cluster reports about its nodes: versions, stops, watchdogs, quorum. */

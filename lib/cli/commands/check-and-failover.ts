@@ -18,7 +18,7 @@ import {
 import type { Invocation } from '../command.ts';
 import { toCommandFailure, printFailure, printOut, printWarnings } from '../terminal/print.ts';
 import type { CommonArgs } from '../directories.ts';
-import { runDirsOf, selectGuests, openSession, openEffectiveInventory, type Session } from '../session.ts';
+import { runDirsOf, selectGuests, withSession, openEffectiveInventory, type Session } from '../session.ts';
 import { notifyInventoryWithdrawn } from '../run/notify-withdrawn.ts';
 import { InventoryError } from '../../inventory/problems.ts';
 import { problemText } from '../../decide/view-problems.ts';
@@ -85,12 +85,8 @@ async function pollAndReport(
   const look = async (): Promise<IterationResult> => {
     const still = await quickPolls?.pollIfHealthy();
     if (still != null) return still;
-    const session = await openSession(args, invocation, {
-      steps: true,
-      despiteBroken: true,
-      quiet: args.quiet,
-    });
-    try {
+    const options = { steps: true, despiteBroken: true, quiet: args.quiet };
+    return withSession(args, invocation, options, async (session) => {
       last.broken = session.broken;
       if (heartbeat.begun === undefined) {
         const listener = args.dryRun ? null : session.inventory.heartbeat;
@@ -98,7 +94,7 @@ async function pollAndReport(
         if (pace !== null && !args.quiet) printWarnings(io, tooOften(session, pace));
       }
       const run = runAndPrint(session, args, tasks, { pace, quickPolls });
-      if (session.broken === null) return await run;
+      if (session.broken === null) return run;
       log.push(session.broken.message);
       const over = await run.catch((error: unknown): IterationResult => {
         // The message about the inventory comes at the end, and must not hide this error.
@@ -107,9 +103,7 @@ async function pollAndReport(
         return { code: error.exitCode, last: false };
       });
       return { ...over, code: EXIT.usage };
-    } finally {
-      await session.close();
-    }
+    });
   };
   const once = async (): Promise<IterationResult> => {
     let code: ExitCode = EXIT.failed;

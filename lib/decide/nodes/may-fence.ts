@@ -4,7 +4,7 @@ import type { State } from '../../model/state/state.ts';
 import { formatDuration } from '../../util/units.ts';
 import { endpointDisagreement } from './disagreement.ts';
 import { whyNotContinueAlone } from './two-node.ts';
-import { respondingGuestOn } from './signs-of-life.ts';
+import { respondingGuestOn, type WithSignsOfLife } from './signs-of-life.ts';
 import { wrongPlugAlarm, fenceDoubt } from './wrong-plug.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import { switchesPower } from '../../model/inventory/fence.ts';
@@ -21,7 +21,8 @@ export function whyNotFence(
     inventory,
     observation,
     state,
-  }: {
+    signOfLife = respondingGuestOn,
+  }: WithSignsOfLife & {
     readonly inventory: Inventory;
     readonly observation: Observation;
     readonly state: State;
@@ -53,7 +54,7 @@ export function whyNotFence(
   if (split !== null) return `${split}, so ${name} will not be fenced`;
   if (node.pingAnswers === true)
     return `${name} responds to ping (${node.ip ?? 'its own address'}), so it will not be fenced`;
-  const responding = respondingGuestOn({ inventory, observation, state }, view, name);
+  const responding = signOfLife({ inventory, observation, state }, view, name);
   if (responding !== null && responding.source !== 'foreign')
     return `${responding.container} on ${name} responds (${responding.probe}), so ${name} will not be fenced`;
   // The proof gives the reason.

@@ -35,7 +35,9 @@ export function respondingGuestOn(
   // A copy that was being restored when the node stopped responding has never run, so a response is not from it.
   const guests = view.guests.filter((g) => g.node === node && g.lock !== 'create');
   for (const guest of Object.values(inventory.guests)) {
-    if (!clustersOf(guest, undefined).includes(view.cluster)) continue;
+    const probes = observation.probes[guest.name] ?? [];
+    const first = probes.find((p) => p.answered);
+    if (first === undefined || !clustersOf(guest, undefined).includes(view.cluster)) continue;
     const epochs = guests
       .map((ref) => {
         const wasStandby = standbyVmids(guest.vmid).includes(ref.vmid) && roleInView(view, ref) === 'copy';
@@ -43,9 +45,8 @@ export function respondingGuestOn(
       })
       .filter((epoch) => epoch !== null);
     if (epochs.length === 0) continue;
-    const probes = observation.probes[guest.name] ?? [];
     const own = probes.find((p) => p.answered && !isForeign(guest, state.containers[guest.name], p));
-    const responding = own ?? probes.find((p) => p.answered);
+    const responding = own ?? first;
     // If a later copy is on another node, the response comes from that copy.
     const runsElsewhere = lineageClaims(guest, observation, undefined).believed.some(
       ({ cluster, node: at, line }) =>
@@ -53,13 +54,34 @@ export function respondingGuestOn(
         (cluster !== view.cluster || at !== node) &&
         epochs.every((epoch) => epoch < line.epoch),
     );
-    if (responding === undefined || runsElsewhere || runsAtHome(guest, observation, view)) continue;
+    if (runsElsewhere || runsAtHome(guest, observation, view)) continue;
     const source = own === undefined ? 'foreign' : hasSilentAddress(guest, probes) ? 'partial' : 'own';
     if (found === null || source !== 'foreign')
       found = { container: guest.name, probe: responding.probe, source };
     if (source === 'own') break;
   }
   return found;
+}
+
+/**
+ * A `respondingGuestOn` for the decisions on one observation, which searches each node once. A result is reused only for
+ * the same objects, so that a hypothetical observation gets its own.
+ */
+export function sharedSignsOfLife(): typeof respondingGuestOn {
+  const known: { readonly inputs: readonly unknown[]; readonly result: RespondingGuest | null }[] = [];
+  return (input, view, node) => {
+    const inputs = [input.inventory, input.observation, input.state, view, node];
+    const earlier = known.find((each) => each.inputs.every((value, index) => value === inputs[index]));
+    if (earlier !== undefined) return earlier.result;
+    const result = respondingGuestOn(input, view, node);
+    known.push({ inputs, result });
+    return result;
+  };
+}
+
+export interface WithSignsOfLife {
+  /** From `sharedSignsOfLife`. Default: `respondingGuestOn`. */
+  readonly signOfLife?: typeof respondingGuestOn | undefined;
 }
 
 /**

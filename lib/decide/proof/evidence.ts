@@ -5,7 +5,7 @@ import { detailOf, listedAt } from '../../model/cluster/guest-lookup.ts';
 import { endpointDisagreement } from '../nodes/disagreement.ts';
 import { unverifiedFences } from '../nodes/verified-fences.ts';
 import { isForeign } from '../nodes/foreign-responses.ts';
-import { respondingGuestOn, type RespondingGuest } from '../nodes/signs-of-life.ts';
+import { respondingGuestOn, type RespondingGuest, type WithSignsOfLife } from '../nodes/signs-of-life.ts';
 import type { ClusterView, GuestDetail, NodeView, ProbeResult } from '../../model/cluster/observation.ts';
 import type { FenceStatus } from '../../model/cluster/fence-status.ts';
 import type { Copy } from '../../model/decision.ts';
@@ -20,7 +20,7 @@ import { witnessObjection } from '../nodes/pair.ts';
 /** An older reading proves nothing at the moment of a start. */
 export const MAX_READ_AGE_MS = 10_000;
 
-export interface ProofInput extends Situation {
+export interface ProofInput extends Situation, WithSignsOfLife {
   readonly copy: Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>;
   /** Check results for the guest's addresses, as fresh as the observation. */
   readonly probes: readonly ProbeResult[];
@@ -118,7 +118,7 @@ export function evidenceOf(input: ProofInput): Evidence {
   const confirmed = message.find((f) => f.driver === 'manual' && f.power === 'off');
   const switchedOff = witness === null ? findOffReading(switches) : null;
   const fences = fencesOf(inventory, { cluster, node: name });
-  const sign = view === undefined ? null : respondingGuestOn(input, view, name);
+  const sign = view === undefined ? null : (input.signOfLife ?? respondingGuestOn)(input, view, name);
   // A response after the power is off comes from another machine, or shows that the plug is the wrong one.
   const isVerified =
     fences.some(switchesPower) && unverifiedFences(state, `${cluster}/${name}`, fences).length === 0;

@@ -119,3 +119,22 @@ test('a misreporting plug of another node does not delay the fence', async (t) =
   const fenced = stage.lab.events.find(({ text }) => text === 'plug of pve1: switched off');
   assert.ok((fenced?.at ?? Infinity) - (failovers(stage)[0]?.createdAt ?? 0) < 8_000);
 });
+
+test('a poll that is killed while it protects the backups of several guests leaves none protected', async (t) => {
+  const stage = genuineStage({ ...SETUP, guests: 3 });
+  t.after(() => stage.close());
+  stage.program = here;
+  await play(stage, 'cron', 'kill pve1', 'after /PUT .*lxc-102-/: runner dies', 'cron', 'expect exit killed');
+  const entries = (): unknown[] =>
+    Object.values(stage.state().containers).flatMap(({ kept = [] }) => kept.map(({ pending }) => pending));
+  assert.deepEqual(entries(), [true, true, true]);
+  await play(
+    stage,
+    'expect 2 backups kept',
+    'revive pve1',
+    'cron 3',
+    'expect 0 backups kept',
+    'expect 0 protected backups',
+  );
+  assert.deepEqual(entries(), []);
+});
