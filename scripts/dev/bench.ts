@@ -2,7 +2,7 @@
  * Bundles test/bench and runs it: all benchmarks, or those whose name contains one of the words.
  *   npm run bench                 everything; writes the tables into docs/dev/measurements.md
  *   npm run bench -- --quick      small sizes, no thresholds (for CI)
- *   npm run bench -- probes       one benchmark
+ *   npm run bench -- outage       one benchmark
  */
 import { build } from 'esbuild';
 import { rmSync } from 'node:fs';
@@ -13,15 +13,15 @@ const outdir = `.build/bench-${process.pid}`;
 async function bundle(): Promise<void> {
   await build({
     // main.ts starts some of these as separate processes.
-    entryPoints: ['main', 'ask-exporter', 'failing', 'labs', 'raw-failover', 'targets'].map(
-      (name) => `test/bench/${name}.ts`,
-    ),
+    entryPoints: ['main', 'lab-process', 'raw-failover'].map((name) => `test/bench/${name}.ts`),
     outdir,
     bundle: true,
     splitting: true,
     platform: 'node',
     format: 'esm',
     target: 'node20',
+    // As in the built program, which caches the parsed inventory.
+    define: { PROXWARDEN_BUILD: '"bench"' },
     sourcemap: true,
     logLevel: 'warning',
     banner: { js: "import{createRequire as __cr}from'node:module';const require=__cr(import.meta.url);" },

@@ -1,201 +1,159 @@
-/**
- * Measures how long it takes to restore all containers of a failed node, against the best time that the limits allow. It runs on
- * the virtual clock, so ProxWarden's CPU time does not count.
- */
+/** Measures the recovery of all containers of a failed node. Times are virtual, and CPU time includes the lab's. */
 import assert from 'node:assert/strict';
-import { randomBytes } from 'node:crypto';
-import * as z from 'zod';
-import { systemClock } from '../../lib/util/clock.ts';
 import { openOperations } from '../../lib/state/operations.ts';
-import { plain } from '../scenarios/harness/programs.ts';
-import { Stage } from '../scenarios/harness/stage.ts';
+import type { Stage } from '../scenarios/harness/stage.ts';
 import { carryOut } from '../scenarios/harness/steps.ts';
-import { WorldFile } from '../scenarios/harness/world.ts';
-import { ms, type Bench, type Measure } from './measure.ts';
+import { genuineStage, type Setup } from './genuine.ts';
+import { ms, SERVICE_FLAGS, type Bench, type Measure } from './measure.ts';
+import { cutPower } from './outage.ts';
 
-const TARGETS = ['pve2', 'pve3', 'pve4', 'pve5'];
-const STORAGES = ['nas', 'pbs'];
-const PER_NODE = 2;
-const PER_STORAGE = 3;
-const THROUGHPUT_MIB = 50;
-/** The start time of a container on a node that is busy with restores. */
-const START_SECONDS = 20;
-/** The limits that `init` writes. */
-const INIT_LIMITS = 'failoversPerRun: 3, failoversPerHour: 6';
-/** Limits that delay no failover. */
-const NO_LIMITS = 'failoversPerRun: 100, failoversPerHour: 100';
+/** The default limits allow one restore on each of the two remaining nodes. */
+const SLOTS = 2;
+const MAX_MINUTES = 60;
+const CPU_LIMIT =
+  'The service keeps checking all guests every 10 s, and a larger outage lasts longer. Each failover also reads all journals and checks all guests.';
 
-interface One {
-  readonly name: string;
-  readonly vmid: number;
-  readonly storage: string;
-  /** How long its restore takes. */
-  readonly seconds: number;
+type NodeSetup = Omit<Setup, 'sizeMiB'> & { readonly guests: number };
+
+interface Recovery {
+  /** From the power cut, or from the confirmation, until the last container responds. */
+  readonly lastMs: number;
+  /** From the start of the first restore to the end of the last. */
+  readonly restoringMs: number;
+  /** The same if no slot were ever idle. */
+  readonly bestMs: number;
+  readonly cpuMs: number;
 }
 
-/** A small random generator that returns the same numbers in every run. */
-function seeded(seed: number): () => number {
-  let state = seed;
-  return () => {
-    state = (Math.imul(state, 1_103_515_245) + 12_345) & 0x7fffffff;
-    return state / 0x80000000;
-  };
-}
-
-function containersOf(count: number, secondsOf: (random: () => number) => number): One[] {
-  const random = seeded(7);
-  return Array.from({ length: count }, (_, n) => ({
-    name: `app-${n + 1}`,
-    vmid: 101 + n,
-    storage: STORAGES[n % STORAGES.length] ?? '',
-    seconds: Math.round(secondsOf(random)),
-  }));
-}
-
-function worldOf(containers: readonly One[], startSeconds: number | undefined): WorldFile {
-  return WorldFile.parse({
-    nodes: ['pve1', ...TARGETS].map((name) => ({ name, memoryMiB: 131_072 })),
-    storages: [
-      { id: 'local', content: ['rootdir', 'images'], sizeMiB: 10_000_000 },
-      ...STORAGES.map((id) => ({ id, content: ['backup'], shared: true, sizeMiB: 10_000_000 })),
-    ],
-    containers: containers.map(({ name, vmid, seconds }, n) => ({
-      vmid,
-      name,
-      node: 'pve1',
-      diskMiB: seconds * THROUGHPUT_MIB,
-      serves: [`http ${hostOf(n)}:80`],
-    })),
-    backups: containers.map(({ vmid, storage }) => ({ vmid, storage, age: '4h' })),
-    throughputMiB: THROUGHPUT_MIB,
-    startSeconds,
-  });
-}
-
-function hostOf(n: number): string {
-  return `10.0.1.${n + 1}`;
-}
-
-function inventoryOf(containers: readonly One[], limits: string): string {
-  const nodes = ['pve1', ...TARGETS];
-  return [
-    'cluster: home',
-    'api:',
-    `  endpoints: [${nodes.map((_, n) => `'https://10.0.0.${11 + n}:8006'`).join(', ')}]`,
-    '  token: env:PROXWARDEN_TOKEN',
-    'canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]',
-    'nodes:',
-    ...nodes.flatMap((node) => [
-      `  ${node}:`,
-      '    fence:',
-      '      - http:',
-      `          off: { url: 'http://10.0.0.8/plug/${node}/relay?turn=off' }`,
-      `          status: { url: 'http://10.0.0.8/plug/${node}/relay', field: ison, off: false }`,
-    ]),
-    'defaults:',
-    '  failover: { auto: true, restoreStorage: local, placement: spread }',
-    `limits: { ${limits}, restoresPerNode: ${PER_NODE}, restoresPerStorage: ${PER_STORAGE} }`,
-    'containers:',
-    ...containers.flatMap(({ name, vmid, storage }, n) => [
-      `  ${name}:`,
-      `    vmid: ${vmid}`,
-      `    priority: ${n + 1}`,
-      `    nodes: [${TARGETS.join(', ')}]`,
-      `    backup: { storage: ${storage} }`,
-      `    checks: [http: 'http://${hostOf(n)}/']`,
-    ]),
-    '',
-  ].join('\n');
-}
-
-/** The fewest seconds that any schedule within the limits can take. */
-function boundOf(containers: readonly One[]): number {
-  const work = (some: readonly One[]): number => some.reduce((sum, { seconds }) => sum + seconds, 0);
-  return Math.max(
-    ...containers.map(({ seconds }) => seconds),
-    ...STORAGES.map((id) => work(containers.filter(({ storage }) => storage === id)) / PER_STORAGE),
-    work(containers) / (PER_NODE * TARGETS.length),
-  );
-}
-
-const Tasks = z.object({
-  data: z.array(z.object({ type: z.string(), starttime: z.number(), endtime: z.number().optional() })),
-});
-
-/**
- * Returns the seconds from the first decision to the end of the last restore, and until all containers respond. Throws unless
- * each is restored once.
- */
-async function makespanOf(
-  containers: readonly One[],
-  { limits = NO_LIMITS, startSeconds }: { readonly limits?: string; readonly startSeconds?: number } = {},
-): Promise<{ readonly restored: number; readonly answers: number }> {
-  const stage = new Stage(worldOf(containers, startSeconds), {
-    inventory: inventoryOf(containers, limits),
-    hex: (bytes) => randomBytes(bytes).toString('hex'),
-  });
-  stage.program = plain;
-  // The scenarios already check the invariants.
+async function withStage<T>(setup: NodeSetup, work: (stage: Stage) => Promise<T>): Promise<T> {
+  const stage = genuineStage({ ...setup, sizeMiB: 1024 });
+  // The tests check the invariants, which would take most of the CPU time here.
   stage.lab.rules = null;
   try {
-    for (const step of ['cron', 'wait 20s', 'kill pve1', 'cron 3']) await carryOut(stage, step);
-    await stage.run(stage.settled());
-    const log = stage.finish();
-    const { operations } = openOperations(stage.stateOf('a'), { clock: systemClock }).list();
-    const done = operations.filter((op) => op.kind === 'failover' && op.status === 'done');
-    assert.equal(done.length, containers.length, log.slice(-3000));
-    const tasks = await Promise.all(
-      TARGETS.map(async (node) =>
-        Tasks.parse(
-          JSON.parse(
-            await stage.lab.admin('GET', `/nodes/${node}/tasks`, ['typefilter=vzrestore', 'limit=1000']),
-          ),
-        ),
-      ),
-    );
-    const restores = tasks.flatMap(({ data }) => data);
-    assert.equal(restores.length, containers.length);
-    const begun = Math.min(...done.map(({ createdAt }) => createdAt)) / 1000;
-    return {
-      restored: Math.max(...restores.map(({ endtime = Infinity }) => endtime)) - begun,
-      answers: Math.max(...done.map(({ data }) => data.verifiedAt ?? Infinity)) / 1000 - begun,
-    };
+    await carryOut(stage, `cron ${SERVICE_FLAGS}`);
+    return await work(stage);
   } finally {
     stage.close();
   }
 }
 
-export const batch: Bench = async ({ quick }) => {
-  const count = quick ? 10 : 100;
-  const cases = [
-    ['60 s each', containersOf(count, () => 60)],
-    // Sizes are spread evenly over their order of magnitude. There are fewer of them, since each costs a second of CPU
-    // time.
-    ['20 to 200 s each', containersOf(quick ? 10 : 40, (random) => 20 * 10 ** random())],
-  ] as const;
-  const measures: Measure[] = [];
-  for (const [what, containers] of cases) {
-    const bound = boundOf(containers);
-    const { restored: seconds } = await makespanOf(containers);
-    measures.push({
-      what: `node failure: time to restore ${containers.length} containers (${what})`,
-      against: `best possible within the concurrency limits: ${ms(bound * 1000)}`,
-      ours: ms(seconds * 1000),
-      value: seconds / bound,
-      goal: 1.1,
-      unit: '×',
+async function cpuMsOf(work: () => Promise<void>): Promise<number> {
+  const before = process.cpuUsage();
+  await work();
+  const { user, system } = process.cpuUsage(before);
+  return (user + system) / 1000;
+}
+
+/** Throws unless each container is restored once, and its failover succeeds. */
+function recover(setup: NodeSetup, flags = SERVICE_FLAGS): Promise<Recovery> {
+  return withStage(setup, async (stage) => {
+    const { lab, clock } = stage;
+    const timesOf = (text: RegExp): number[] =>
+      lab.events.filter((event) => text.test(event.text)).map(({ at }) => at);
+    let from = cutPower(stage, 20);
+    const cpuMs = await cpuMsOf(async () => {
+      if (setup.isManual === true) {
+        await carryOut(stage, `cron 3 ${flags}`);
+        from = clock.now();
+        await carryOut(stage, 'run failover --node pve1 --confirm-off pve1 --yes &');
+      }
+      for (let n = 0; n < MAX_MINUTES && timesOf(/ started by /).length < setup.guests; n += 1)
+        await carryOut(stage, `cron ${flags}`);
+      await stage.join();
     });
-  }
-  const slow = containersOf(10, () => 60);
-  const bound = boundOf(slow) + START_SECONDS;
-  const { answers } = await makespanOf(slow, { limits: INIT_LIMITS, startSeconds: START_SECONDS });
-  measures.push({
-    what: `node failure: time until ${slow.length} containers respond (60 s to restore and ${START_SECONDS} s to start each)`,
-    against: `best possible within the concurrency limits: ${ms(bound * 1000)}`,
-    ours: ms(answers * 1000),
-    value: answers / bound,
-    goal: 1.3,
-    unit: '×',
+    const { operations } = openOperations(stage.stateOf('a'), { clock }).list();
+    assert.deepEqual(
+      operations.map(({ status }) => status),
+      Array<string>(setup.guests).fill('done'),
+    );
+    const [starts, ends] = [lab.storages.restores.map(({ at }) => at), timesOf(/ restored from /)];
+    assert.equal(starts.length, setup.guests);
+    return {
+      lastMs: Math.max(...operations.map(({ data }) => data.verifiedAt ?? Infinity)) - from,
+      restoringMs: Math.max(...ends) - Math.min(...starts),
+      bestMs: ends.reduce((sum, end, n) => sum + end - (starts[n] ?? NaN), 0) / SLOTS,
+      cpuMs,
+    };
   });
-  return measures;
+}
+
+function ratio(
+  what: string,
+  oursMs: number,
+  [reference, referenceMs]: [string, number],
+  goal: number,
+): Measure {
+  return {
+    what,
+    ours: ms(oursMs),
+    against: `${reference}: ${ms(referenceMs)}`,
+    value: oursMs / referenceMs,
+    goal,
+    unit: '×',
+  };
+}
+
+function figure(what: string, value: number, goal: number | null = null): Measure {
+  return { what, ours: ms(value), against: '', value, goal, unit: 'ms' };
+}
+
+export const batch: Bench = async ({ quick }) => {
+  const [few, some, many] = quick ? [1, 2, 6] : [10, 30, 100];
+  const againstAttached = async (guests: number, { lastMs }: Recovery): Promise<Measure> => {
+    const attached = await recover({ guests }, SERVICE_FLAGS.replace('--detach ', ''));
+    return ratio(
+      `power cut: the last of ${guests} containers responds`,
+      lastMs,
+      ['without `--detach`', attached.lastMs],
+      1.05,
+    );
+  };
+  const againstBest = (what: string, { restoringMs, bestMs }: Recovery): Measure =>
+    ratio(what, restoringMs, ['with no idle restore slot', bestMs], 1.1);
+  // These come first, so that neither CPU time includes the compiler's warm-up.
+  const ofSome = await recover({ guests: some });
+  const confirmed = await recover({ guests: some, isManual: true });
+  const ofFew = await recover({ guests: few });
+  const ofMany = await recover({ guests: many });
+  return [
+    await againstAttached(some, ofSome),
+    await againstAttached(many, ofMany),
+    againstBest(`power cut: ${many} restores`, ofMany),
+    {
+      ...ratio(
+        `power cut: CPU time for ${many} containers`,
+        ofMany.cpuMs,
+        [`${few} containers`, ofFew.cpuMs],
+        16,
+      ),
+      limit: CPU_LIMIT,
+    },
+    figure(
+      `confirmed failover: from the command until the last of ${some} containers responds`,
+      confirmed.lastMs,
+    ),
+    againstBest(`confirmed failover: ${some} restores`, confirmed),
+  ];
+};
+
+export const large: Bench = async ({ quick }) => {
+  const [all, failing, recovered] = quick ? [10, 4, 2] : [500, 240, 10];
+  const pollMs = await withStage({ guests: failing, others: all - failing }, async (stage) => {
+    await carryOut(stage, 'kill pve1');
+    await carryOut(stage, 'wait 20s');
+    const cpuMs = await cpuMsOf(() => carryOut(stage, 'cron --detach'));
+    await carryOut(stage, `expect ${failing} backups kept`);
+    return cpuMs;
+  });
+  const { lastMs, cpuMs } = await recover({ guests: recovered, others: all - recovered });
+  return [
+    // The goal is the time between two polls.
+    figure(
+      `${failing} of ${all} containers fail: CPU time of the poll that protects their backups`,
+      pollMs,
+      10_000,
+    ),
+    figure(`${recovered} of ${all} containers fail: the last one responds`, lastMs),
+    figure(`${recovered} of ${all} containers fail: CPU time`, cpuMs),
+  ];
 };

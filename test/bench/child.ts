@@ -1,8 +1,6 @@
 /** Runs programs as users do, and measures their time. */
 import { spawn } from 'node:child_process';
-import { accessSync, constants } from 'node:fs';
 import { join } from 'node:path';
-import { median } from './measure.ts';
 
 export interface Timed {
   readonly wallMs: number;
@@ -15,7 +13,6 @@ export interface Timed {
 
 export interface TimedOptions {
   readonly env?: Readonly<Record<string, string>> | undefined;
-  readonly cwd?: string | undefined;
   /** Exit codes that count as success. Default: 0. */
   readonly codes?: readonly number[] | undefined;
 }
@@ -36,7 +33,6 @@ export async function timed(command: readonly string[], options: TimedOptions = 
     {
       stdio: ['ignore', 'pipe', 'pipe'],
       env: { PATH: process.env['PATH'] ?? '', HOME: '/nonexistent', ...options.env },
-      cwd: options.cwd,
     },
   );
   const [stdout, stderr] = [child.stdout, child.stderr].map(textOf);
@@ -61,42 +57,4 @@ function textOf(stream: NodeJS.ReadableStream): () => string {
   const parts: string[] = [];
   stream.setEncoding('utf8').on('data', (part: string) => void parts.push(part));
   return () => parts.join('');
-}
-
-/**
- * Interleaves several runs, so that all meet the same conditions, after one warm-up round. Returns the results of
- * each, in the order of `runs`.
- */
-export async function inTurn<T>(rounds: number, runs: readonly (() => Promise<T>)[]): Promise<T[][]> {
-  const results = runs.map((): T[] => []);
-  for (let round = -1; round < rounds; round += 1)
-    for (const [n, run] of runs.entries()) {
-      const value = await run();
-      if (round >= 0) results[n]?.push(value);
-    }
-  return results;
-}
-
-/** The median of the times that `inTurn` has returned for one program. */
-export function wallOf(times: readonly Timed[] = []): number {
-  return median(times.map((t) => t.wallMs));
-}
-
-export function cpuOf(times: readonly Timed[] = []): number {
-  return median(times.map((t) => t.cpuMs));
-}
-
-/** Returns the programs that are not installed. */
-export function missing(...programs: readonly string[]): string[] {
-  const folders = (process.env['PATH'] ?? '').split(':');
-  return programs.filter((program) => !folders.some((folder) => isProgram(join(folder, program))));
-}
-
-function isProgram(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK);
-    return true;
-  } catch {
-    return false;
-  }
 }

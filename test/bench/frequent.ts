@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { carryOut } from '../scenarios/harness/steps.ts';
 import { genuineStage, type Setup } from './genuine.ts';
-import { median, ms, type Bench, type Measure } from './measure.ts';
-import { CRON, cutPower, MOMENTS, STARTED } from './outage.ts';
+import { median, ms, SERVICE_FLAGS, type Bench, type Measure } from './measure.ts';
+import { cutPower, MOMENTS, STARTED } from './outage.ts';
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
@@ -54,7 +54,9 @@ async function outage(setup: Setup, minute: number, second: number): Promise<Out
     await carryOut(stage, `cron ${minute + 2}`);
     const cutAt = cutPower(stage, second);
     const started = () => lab.events.find(({ at, text }) => at >= cutAt && STARTED.test(text));
-    for (let runs = 0; runs < 6 && started() === undefined; runs += 1) await carryOut(stage, `cron ${CRON}`);
+    for (let runs = 0; runs < 6 && started() === undefined; runs += 1)
+      await carryOut(stage, `cron ${SERVICE_FLAGS}`);
+    await stage.join();
     const start = started() ?? assert.fail(`web was not started:\n${stage.finish().slice(-3000)}`);
     const vmid = Number(/ CT (\d+) /.exec(start.text)?.[1]);
     const restored = lab.events.findLast(
@@ -103,7 +105,6 @@ export const frequent: Bench = async ({ quick }) => {
     const restores = all.map(({ restoreMs }) => restoreMs).filter((restoreMs) => restoreMs > 0);
     const used =
       standby === 'off' ? '' : `; standby started in ${all.length - restores.length} of ${all.length}`;
-    const written = (await writtenBytes(setup, quick ? 10 : DAY_MS / MINUTE_MS)) / GIB;
     measures.push(
       {
         what: `${name}: data loss`,
@@ -124,15 +125,17 @@ export const frequent: Bench = async ({ quick }) => {
         goal: downtimeGoalMs,
         unit: 'ms',
       },
-      {
-        what: `${name}: written by restores in a day`,
-        ours: `${Math.round(written)} GiB`,
-        against: standby === 'off' ? '' : 'a refresh after every backup (calculated): 288 GiB',
-        value: written,
-        goal: standby === 'off' ? 0 : 50,
-        unit: 'GiB',
-      },
     );
   }
+  const written =
+    (await writtenBytes({ ...GUEST, standby: SETUPS[1].standby }, quick ? 10 : DAY_MS / MINUTE_MS)) / GIB;
+  measures.push({
+    what: 'standby: written by refreshes in a day',
+    ours: `${Math.round(written)} GiB`,
+    against: 'a refresh after every backup (calculated): 288 GiB',
+    value: written,
+    goal: 50,
+    unit: 'GiB',
+  });
   return measures;
 };

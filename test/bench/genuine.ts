@@ -15,9 +15,6 @@ const SLOWER_START_MS = 3_200;
 /** How long a smart plug takes for each response. */
 const PLUG_MS = 500;
 
-/** The flags of the installed service, with the `interval` that `init` writes. */
-export const SERVICE_FLAGS = '--detach --for 55s --every 10s';
-
 const NODES = ['pve1', 'pve2', 'pve3'];
 const FREQUENT_JOB = {
   id: 'frequent',

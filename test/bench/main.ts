@@ -1,23 +1,19 @@
 /** `npm run bench` runs all benchmarks, or those whose name contains one of the given words. A full run updates docs/dev/measurements.md. */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { cpus, totalmem } from 'node:os';
-import { batch } from './batch.ts';
+import { cpus, loadavg, totalmem } from 'node:os';
+import { daily, standbys } from './resources.ts';
+import { batch, large } from './batch.ts';
 import { failover } from './failover.ts';
 import { frequent } from './frequent.ts';
-import { looks } from './looks.ts';
 import { isMet, ms, type Bench, type Measure } from './measure.ts';
-import { ping } from './ping.ts';
 import { outages } from './outage.ts';
-import { probes } from './probes.ts';
-import { quiet } from './quiet.ts';
-import { scale } from './scale.ts';
 
 /** In the order of the page. Each part has its own table. */
 const PARTS: Readonly<Record<string, Readonly<Record<string, Bench>>>> = {
-  'Failover and restore': { outage: outages, failover, batch },
+  'One guest': { outage: outages, failover },
+  'A whole node, 1 GiB per container': { batch, large },
   'Five-minute job, 1 GiB of data': { frequent },
-  'Monitoring healthy guests': { quiet, looks, probes, ping },
-  'Large installations': { scale },
+  'The ProxWarden host': { daily, standbys },
 };
 
 const PAGE = 'docs/dev/measurements.md';
@@ -29,6 +25,7 @@ function figure(value: number, unit: Measure['unit']): string {
 }
 
 function goalOf({ goal, unit }: Measure): string {
+  if (goal === null) return 'none';
   return unit === 'ms' ? `≤ ${goal / 1000} s` : `≤ ${goal} ${unit}`;
 }
 
@@ -59,24 +56,18 @@ function machine(): string {
   const [processor] = cpus();
   const system = /^PRETTY_NAME="(.*)"$/m.exec(readFileSync('/etc/os-release', 'utf8'))?.[1] ?? 'Linux';
   const memory = Math.round(totalmem() / 2 ** 30);
-  return `${cpus().length} × ${processor?.model.trim() ?? 'unknown processor'}, ${memory} GiB, ${system}, Node ${process.versions.node}, ${new Date().toISOString().slice(0, 10)}`;
+  return `${cpus().length} × ${processor?.model.trim() ?? 'unknown processor'}, ${memory} GiB, ${system}, Node ${process.versions.node}, ${new Date().toISOString().slice(0, 10)}, at a load average of ${Math.round(loadavg()[2] ?? 0)}`;
 }
 
 async function main(argv: readonly string[]): Promise<number> {
   const options = { quick: argv.includes('--quick') };
   const words = argv.filter((word) => !word.startsWith('-'));
   const parts = new Map<string, Measure[]>();
-  let skipped = false;
   for (const [title, benches] of Object.entries(PARTS))
     for (const [name, bench] of Object.entries(benches)) {
       if (words.length > 0 && !words.some((word) => name.includes(word))) continue;
       console.error(`${name} …`);
       const result = await bench(options);
-      if ('skipped' in result) {
-        console.error(`  skipped: ${result.skipped}`);
-        skipped = true;
-        continue;
-      }
       parts.set(title, [...(parts.get(title) ?? []), ...result]);
       for (const m of result) {
         const missed = options.quick || isMet(m) ? '' : '  MISSED';
@@ -88,7 +79,7 @@ async function main(argv: readonly string[]): Promise<number> {
     }
   const measures = [...parts.values()].flat();
   if (options.quick) return measures.length > 0 ? 0 : 1;
-  if (words.length === 0 && !skipped) {
+  if (words.length === 0) {
     const page = readFileSync(PAGE, 'utf8');
     if (!MARK.test(page)) throw new Error(`${PAGE} has no <!-- bench --> markers`);
     const text = `Measured on ${machine()}. A result with × is ProxWarden's figure divided by the reference.\n\n${pageOf(parts)}`;

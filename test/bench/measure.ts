@@ -1,31 +1,33 @@
 /** One result of a benchmark, usually ProxWarden's figure divided by a reference from the same run. */
 export interface Measure {
-  /** The row's label: `start-up time: --version`. */
+  /** The row's label: `power cut: downtime`. */
   readonly what: string;
-  /** The reference and its figure: `node -e 0: 98 ms`. */
+  /** The reference and its figure: `a script: 98 ms`. */
   readonly against: string;
   /** ProxWarden's figure, formatted: `126 ms`. */
   readonly ours: string;
   /** The value that is compared with the goal, usually a ratio. */
   readonly value: number;
-  /** The highest value that meets the goal. */
-  readonly goal: number;
+  /** The highest value that meets the goal; null: the figure is only reported. */
+  readonly goal: number | null;
   /** The unit of value and goal. */
-  readonly unit: '×' | 'ms' | 'MB' | 'GiB' | 'calls';
+  readonly unit: '×' | 'ms' | 'MB' | 'GiB' | 'min' | 'tasks';
   /** Why the goal is out of reach, if it is known to be. Shown only if the goal is missed. */
   readonly limit?: string | undefined;
 }
+
+/** The flags of the installed service, with the `interval` that `init` writes. */
+export const SERVICE_FLAGS = '--detach --for 55s --every 10s';
 
 export interface BenchOptions {
   /** Uses small sizes to check that the benchmark works; the results don't count. */
   readonly quick: boolean;
 }
 
-/** A benchmark. `skipped` names the reference programs that are not installed. */
-export type Bench = (options: BenchOptions) => Promise<readonly Measure[] | { readonly skipped: string }>;
+export type Bench = (options: BenchOptions) => Promise<readonly Measure[]>;
 
 export function isMet({ value, goal }: Measure): boolean {
-  return value <= goal;
+  return goal === null || value <= goal;
 }
 
 /** The median of several runs, which a brief load spike does not affect. */

@@ -3,12 +3,11 @@ import assert from 'node:assert/strict';
 import type { Stage } from '../scenarios/harness/stage.ts';
 import { carryOut } from '../scenarios/harness/steps.ts';
 import { genuineStage, type Setup } from './genuine.ts';
-import { median, ms, type Bench, type Measure } from './measure.ts';
+import { median, ms, SERVICE_FLAGS, type Bench, type Measure } from './measure.ts';
 
 const MINUTE_MS = 60_000;
 /** The seconds of the minute at which the power is cut, chosen to fall at different offsets between two polls. */
 export const MOMENTS = [0, 7, 14, 21, 28, 35, 42, 49, 56];
-export const CRON = '--for 55s --every 10s';
 
 const GIB = 1024;
 const STANDBY = '{ node: pve3 }';
@@ -36,8 +35,9 @@ async function took(setup: Setup, end: RegExp, play: (stage: Stage) => Promise<n
     spring: () => void restores.push(clock.now()),
   });
   try {
-    await carryOut(stage, `cron ${CRON}`);
+    await carryOut(stage, `cron ${SERVICE_FLAGS}`);
     const from = await play(stage);
+    await stage.join();
     const restoreAt = restores.find((at) => at >= from);
     return {
       wholeMs: happened(end, from) - from,
@@ -60,7 +60,7 @@ export function cutPower(stage: Stage, second: number): number {
 function confirmedOutage(setup: Setup, second: number): Promise<Took> {
   return took(setup, STARTED, async (stage) => {
     const cutAt = cutPower(stage, second);
-    await carryOut(stage, `cron 4 ${CRON}`);
+    await carryOut(stage, `cron 4 ${SERVICE_FLAGS}`);
     const alert =
       stage.mails.find(({ subject }) => subject.includes('pve1 is down')) ?? assert.fail('no alert');
     const responseMs = stage.clock.now() - alert.at;
@@ -75,7 +75,7 @@ function outage(setup: Setup, second: number): Promise<Took> {
     // The first run has started to create the standby.
     if (setup.standby !== undefined) await carryOut(stage, 'wait 30m');
     const cutAt = cutPower(stage, second);
-    await carryOut(stage, `cron ${setup.standby === undefined ? 4 : 2} ${CRON}`);
+    await carryOut(stage, `cron ${setup.standby === undefined ? 4 : 2} ${SERVICE_FLAGS}`);
     return cutAt;
   });
 }

@@ -5,7 +5,7 @@ import { systemClock } from '../../lib/util/clock.ts';
 import { Agent, request } from 'undici';
 import * as z from 'zod';
 import { tokenSecret } from '../secrets.ts';
-import { TOKEN_ID } from './fleet.ts';
+import { TOKEN_ID } from './cluster.ts';
 
 const Input = z.object({
   ca: z.string(),

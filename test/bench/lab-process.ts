@@ -1,4 +1,4 @@
-/** A cluster whose first node is about to fail, with real sockets and in its own process. HTTP requests control it. */
+/** A cluster with real sockets and in its own process. HTTP requests control it. */
 import { randomBytes } from 'node:crypto';
 import { createServer } from 'node:http';
 import * as z from 'zod';
@@ -10,8 +10,9 @@ import { startLabServer } from '../../lib/lab/sockets/server.ts';
 import { startServices } from '../../lib/lab/sockets/services.ts';
 import type { WorldSpec } from '../../lib/lab/spec.ts';
 import type { LabRequest, LabResponse } from '../../lib/lab/types.ts';
+import { DRILL_POOL } from '../../lib/model/cluster/roles.ts';
 import { tokenSecret } from '../secrets.ts';
-import { TOKEN_ID } from './fleet.ts';
+import { TOKEN_ID } from './cluster.ts';
 
 const Input = z.object({
   /** The directory to which the lab writes ca.pem. */
@@ -20,8 +21,8 @@ const Input = z.object({
   restoreMs: z.number(),
   /** How much faster than normal everything in the lab runs. */
   speed: z.number(),
-  /** The port of the container's service. */
-  service: z.number(),
+  /** The services of the containers, which are all on pve1. */
+  services: z.array(z.object({ kind: z.enum(['dns', 'http']), host: z.string(), port: z.number() })),
 });
 
 const NODES = ['pve1', 'pve2', 'pve3'];
@@ -56,41 +57,41 @@ class Heard extends Lab {
   }
 }
 
-function worldOf(restoreMs: number, service: number): WorldSpec {
+function worldOf({ restoreMs, services }: z.infer<typeof Input>): WorldSpec {
   return {
     cluster: 'home',
-    nodes: NODES.map((name, n) => ({ name, ip: `192.0.2.${n + 1}`, memoryMiB: 8192 })),
+    nodes: NODES.map((name, n) => ({ name, ip: `192.0.2.${n + 1}`, memoryMiB: 65_536 })),
     storages: [
       { id: 'local', path: '/var/lib/vz', content: ['rootdir', 'images'] },
       { id: 'nas', path: '/mnt/pve/nas', content: ['backup'], shared: true },
     ],
-    containers: [
-      {
-        vmid: 101,
-        node: 'pve1',
-        hostname: 'app',
-        onboot: true,
-        running: true,
-        memoryMiB: 512,
-        diskMiB: Math.round(((restoreMs - RESTORE_BASE_MS) / 1000) * THROUGHPUT_MIB),
-        storage: 'local',
-        mac: 'BC:24:11:00:00:01',
-        ip: '192.0.2.101/24',
-        services: [{ kind: 'dns', host: '127.0.0.1', port: service }],
-      },
-    ],
-    backups: [{ vmid: 101, storage: 'nas', ageSeconds: 3600 }],
+    containers: services.map((service, n) => ({
+      vmid: 101 + n,
+      node: 'pve1',
+      hostname: `app-${n + 1}`,
+      onboot: true,
+      running: true,
+      memoryMiB: 512,
+      diskMiB: Math.round(((restoreMs - RESTORE_BASE_MS) / 1000) * THROUGHPUT_MIB),
+      storage: 'local',
+      mac: `BC:24:11:00:00:${String(n + 1).padStart(2, '0')}`,
+      ip: `192.0.2.${101 + n}/24`,
+      services: [service],
+    })),
+    backups: services.map((_, n) => ({ vmid: 101 + n, storage: 'nas', ageSeconds: 3600 })),
     jobs: [{ id: 'nightly', storage: 'nas', schedule: '21:00' }],
+    pools: [DRILL_POOL],
     tokens: [{ id: TOKEN_ID, secret: tokenSecret(), privileges: { '/': ['*'] } }],
     throughputMiB: THROUGHPUT_MIB,
   };
 }
 
-const { folder, restoreMs, service, speed } = Input.parse(JSON.parse(process.argv[2] ?? ''));
+const input = Input.parse(JSON.parse(process.argv[2] ?? ''));
+const { folder, speed } = input;
 const tls = await labCertificate(folder, systemClock.now());
 const lab = new Heard({
   clock: systemClock,
-  world: worldOf(restoreMs, service),
+  world: worldOf(input),
   speed,
   randomHex: (bytes) => randomBytes(bytes).toString('hex'),
 });
@@ -101,12 +102,10 @@ await startServices({ lab });
 const control = createServer((request, response) => {
   if (request.url === '/kill') lab.kill('pve1');
   const offline = lab.events.some(({ text }) => text === 'node pve1: offline for the others');
-  const writes = lab.asked.filter(({ method }) => method !== 'GET').map((o) => `${o.method} ${o.path}`);
   response.end(
     JSON.stringify({
       offline,
       tasks: lab.tasks(),
-      writes,
       violations: lab.violations,
     }),
   );
