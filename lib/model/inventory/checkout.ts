@@ -1,6 +1,8 @@
 /** What `sync` records in a clone. The service reads it there, since the clone's owner may not write to the state. */
 import * as z from 'zod';
 
+const OVERDUE_MS = 3_600_000;
+
 const CommitId = z.string().regex(/^[0-9a-f]{40,64}$/);
 
 export const Revision = z.object({
@@ -37,6 +39,8 @@ export const SyncRecord = z.object({
   /** The SHA-256 of that commit's inventory files and programs, by relative path. Null: it was edited already. */
   files: z.record(z.string(), z.string().nullable()),
   ranAt: z.number(),
+  /** A schedule has run it, so more runs are expected. Removing the schedule deletes the record. */
+  isScheduled: z.boolean().optional(),
   /** Set while git rewrites `paths`, which are relative to the clone. */
   applying: z
     .object({ at: z.number(), commit: CommitId, paths: z.array(z.string()), message: SyncMessage })
@@ -56,6 +60,10 @@ export interface Checkout {
   readonly clone: string;
   readonly revision: Revision;
   readonly record: SyncRecord;
+}
+
+export function isSyncOverdue({ ranAt }: SyncRecord, now: number): boolean {
+  return now - ranAt > OVERDUE_MS;
 }
 
 export function shortCommit(commit: string): string {

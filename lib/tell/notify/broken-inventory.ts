@@ -1,12 +1,18 @@
-/** Builds the alert for an invalid inventory, which is sent to the targets of the last valid one. Pure. */
+/** Builds the alerts about a host's inventory. If it is invalid, they go to the targets of the last valid one. Pure. */
 import { createHash } from 'node:crypto';
 import { groupBy } from '../../util/lists.ts';
+import { formatAgo } from '../../util/units.ts';
+import { isSyncOverdue } from '../../model/inventory/checkout.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
 import type { Alert } from './notices.ts';
 
 /** The key is `inventory HOST DIGEST`, because hosts that share the state each have their own inventory files. */
 const KEY = /^inventory (.*) ([0-9a-f]{12})$/;
+const SYNC_KEY = /^sync (.*)$/;
+/** After a boot, the first poll precedes the first sync. */
+const SYNC_DELAY_MS = 5 * 60_000;
+const DAY_MS = 86_400_000;
 /** The alerts of a host that has not run for this long are ignored. */
 const HOST_STALE_MS = 15 * 60_000;
 const MAX_NAMES = 5;
@@ -55,6 +61,22 @@ export function withdrawnAlert(host: string, why: string): Alert {
   });
 }
 
+/** `sync` reports its other problems itself. */
+export function stoppedSyncAlerts({ checkout }: Inventory, host: string, now: number): Alert[] {
+  if (checkout?.record.isScheduled !== true || !isSyncOverdue(checkout.record, now)) return [];
+  return [
+    {
+      key: `sync ${host}`,
+      container: null,
+      title: `the inventory sync has stopped on ${host}`,
+      text: `the last sync was ${formatAgo(checkout.record.ranAt, now)}, so merged changes are not applied`,
+      next: 'run `proxwarden install --sync` to restart it, or `proxwarden install --sync=false` to remove it',
+      delayMs: SYNC_DELAY_MS,
+      reminderMs: DAY_MS,
+    },
+  ];
+}
+
 function inventoryAlert(
   host: string,
   content: Pick<Alert, 'title' | 'text' | 'next' | 'fingerprint'>,
@@ -83,11 +105,11 @@ export function mergeAcrossHosts(
   const known: State['needs'] = {};
   const others: State['needs'] = {};
   for (const [key, need] of Object.entries(needs)) {
-    const [, whose] = KEY.exec(key) ?? [];
+    const [, whose] = KEY.exec(key) ?? SYNC_KEY.exec(key) ?? [];
     if (whose === undefined || key === reportedKey) known[key] = need;
     else if (whose !== host && now - (runners[whose] ?? 0) < HOST_STALE_MS) others[key] = need;
     // If a new error replaced this one, the alert is not resolved. The new error is reported separately.
-    else if (mine === undefined) known[key] = need;
+    else if (mine === undefined || SYNC_KEY.test(key)) known[key] = need;
   }
   return {
     needs: found.map((need) =>

@@ -8,7 +8,7 @@ import type { Operation } from '../../model/operation.ts';
 import type { StateStore } from '../../state/store.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import { thisProcess } from '../../state/lock/owner.ts';
-import { mergeAcrossHosts, inventoryAlerts } from './broken-inventory.ts';
+import { mergeAcrossHosts, inventoryAlerts, stoppedSyncAlerts } from './broken-inventory.ts';
 import { isShownInStatus, alertsOf } from './alerts.ts';
 import { noticesOfOperation, type Alert } from './notices.ts';
 import type { Present } from './resolved.ts';
@@ -48,7 +48,11 @@ export async function sendAlerts(
 ): Promise<string[]> {
   const now = runtime.clock.now();
   const host = hostOf(runtime);
-  const found = [...inventoryAlerts(inventory, host), ...alertsOf(result, inventory, now, running)];
+  const found = [
+    ...inventoryAlerts(inventory, host),
+    ...stoppedSyncAlerts(inventory, host, now),
+    ...alertsOf(result, inventory, now, running),
+  ];
   const { needs, known, others } = mergeAcrossHosts(result.state, found.map(withoutSecrets), { host, now });
   const { repeatMs } = inventory.notify;
   const { ledger, notices } = reconcileAlerts(known, needs, {

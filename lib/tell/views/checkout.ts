@@ -1,8 +1,8 @@
 /** Warns in `status` and on the status page that merged changes do not arrive. Pure. */
+import { isSyncOverdue } from '../../model/inventory/checkout.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { formatAgo } from '../../util/units.ts';
 
-const OVERDUE_MS = 3_600_000;
 const INTERRUPTED_MS = 60_000;
 
 export function syncWarnings({ checkout }: Pick<Inventory, 'checkout'>, now: number): string[] {
@@ -11,6 +11,6 @@ export function syncWarnings({ checkout }: Pick<Inventory, 'checkout'>, now: num
   return [
     ...[refusal, outage].flatMap((problem) => problem?.text ?? []),
     ...(applying !== null && now - ranAt > INTERRUPTED_MS ? ['the last sync was interrupted'] : []),
-    ...(now - ranAt > OVERDUE_MS ? [`the last sync was ${formatAgo(ranAt, now)}`] : []),
+    ...(isSyncOverdue(checkout.record, now) ? [`the last sync was ${formatAgo(ranAt, now)}`] : []),
   ].map((text) => `${text}; run \`proxwarden sync\``);
 }

@@ -49,6 +49,7 @@ export interface SyncContext {
   readonly service: Service;
   readonly clock: Clock;
   readonly dryRun: boolean;
+  readonly isScheduled?: boolean;
 }
 
 export interface SyncResult {
@@ -162,7 +163,7 @@ async function applyCommit(
 
 /** Records the commit of a complete work tree. After a fast-forward, this one write switches the polls to it. */
 async function recordWorkTree(
-  { git, dir, clock, dryRun }: SyncContext,
+  { git, dir, clock, dryRun, isScheduled = false }: SyncContext,
   upstream: Upstream,
   inventory: Inventory | null,
 ): Promise<void> {
@@ -178,13 +179,15 @@ async function recordWorkTree(
   const files = [...used, ...edited].map(
     (path) => [path, edited.includes(path) ? null : (fileDigest(join(dir, path)) ?? null)] as const,
   );
-  const { applying = null, refusal = null, outage = null, messages = [] } = readSyncRecord(clone) ?? {};
+  const before = readSyncRecord(clone);
+  const { applying = null, refusal = null, outage = null, messages = [] } = before ?? {};
   const record: SyncRecord = {
     version: 1,
     inventory: relative(clone, dir),
     commit,
     files: Object.fromEntries(files),
     ranAt: clock.now(),
+    isScheduled: isScheduled || before?.isScheduled,
     applying: null,
     refusal,
     outage,

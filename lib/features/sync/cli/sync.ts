@@ -56,6 +56,8 @@ export async function runSync(args: SyncArgs, invocation: Invocation): Promise<E
     service,
     clock: runtime.clock,
     dryRun,
+    // The schedule always names the service.
+    isScheduled: args.service !== undefined,
   }).finally(() => process.umask(umask));
   const revision = { commit, edited: readInventoryDirectory(dir).checkout?.revision.edited ?? false };
   const { gained = [], lost = [] } = change ?? {};
