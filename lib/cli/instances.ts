@@ -8,8 +8,12 @@ import type { CommonArgs } from './directories.ts';
 import { onThisHost, openEffectiveInventory, type Session } from './session.ts';
 import { printWarnings } from './terminal/print.ts';
 
-/** For a command that changes only this host's state, such as a pause. */
-export async function warnThatStateIsLocal(args: CommonArgs, invocation: Invocation): Promise<void> {
+/** For a command that changes only this host's state, such as a pause. `condition` is appended to the advice. */
+export async function warnThatStateIsLocal(
+  args: CommonArgs,
+  invocation: Invocation,
+  condition = '',
+): Promise<void> {
   try {
     const inventory = await onThisHost(
       (await openEffectiveInventory(args, invocation)).inventory,
@@ -18,7 +22,7 @@ export async function warnThatStateIsLocal(args: CommonArgs, invocation: Invocat
     const others = otherMembers(inventory).map((cluster) => memberName(inventory, cluster));
     if (others.length > 0)
       printWarnings(invocation.io, [
-        `this does not apply to ProxWarden on ${listed(others)}; run \`${commandLineOf(invocation)}\` on ${listed(others)} too`,
+        `this does not apply to ProxWarden on ${listed(others)}; run \`${commandLineOf(invocation)}\` on ${listed(others)} too${condition}`,
       ]);
   } catch (error) {
     // A pause works without an inventory.

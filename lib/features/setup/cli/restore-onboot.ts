@@ -131,6 +131,14 @@ async function restoreGuests(
   if (obstacles.length > 0 && !partial) return obstacles;
   for (const [guest, planned] of plan) {
     if (planned.kind === 'none' || planned.kind === 'blocked') continue;
+    if (planned.kind === 'peer') {
+      const { node } = planned.copy;
+      if (!onlyKnown)
+        log(
+          `${label(guest.name, planned.copy)} is unchanged, because ${node} is unreachable. \`proxwarden uninstall\` on ${node} restores its onboot.`,
+        );
+      continue;
+    }
     if (planned.kind === 'ask') {
       if (onlyKnown) continue;
       const name = label(guest.name, planned.copy);

@@ -78,7 +78,12 @@ export async function runUninstall(args: UninstallArgs, invocation: Invocation):
     { ...args, ...dirs },
     { ...invocation, runtime: { ...invocation.runtime, env } },
   );
-  if (isOwn) await warnThatStateIsLocal({ ...args, ...dirs }, { ...invocation, words: ['uninstall'] });
+  if (isOwn)
+    await warnThatStateIsLocal(
+      { ...args, ...dirs },
+      { ...invocation, words: ['uninstall'] },
+      ', if it is still installed there',
+    );
   await removeSync(invocation.runtime, dir, kind, args.dir === undefined && isSystemdRunning());
   if (args.dir === undefined) removeWrapper();
   if (args.json) io.out(toJson({ kind, dir, removed }));

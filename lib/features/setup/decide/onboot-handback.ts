@@ -2,16 +2,20 @@
 import { copiesOf } from '../../../decide/copies/find-copies.ts';
 import { onbootReturnObstacle } from '../../../decide/copies/onboot-return.ts';
 import { claimText, otherInstance, peerClaim } from '../../../decide/instances.ts';
+import { isUnreachableStandalone } from '../../../decide/nodes/unreachable-cluster.ts';
 import { detailOfCopy } from '../../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';
 import type { Copy } from '../../../model/decision.ts';
 import type { Inventory, ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import { otherMembers } from '../../../model/inventory/mutual.ts';
 import type { GuestState } from '../../../model/state/state.ts';
 
 export type Handback =
   | { readonly kind: 'none' }
   /** `copy`: the last known current copy; null: there is none, or an operation may be replacing it. */
   | { readonly kind: 'blocked'; readonly copy: Copy | null; readonly why: string }
+  /** The copy is on the other node of a mutual pair, which does not respond. This service would not start it. */
+  | { readonly kind: 'peer'; readonly copy: Copy }
   | { readonly kind: 'restore'; readonly copy: Copy }
   /** The earlier value is unknown. `fallback` applies if nobody can be asked. */
   | { readonly kind: 'ask'; readonly copy: Copy; readonly fallback: boolean };
@@ -37,6 +41,12 @@ export function decideHandback(
   const input = { inventory, guest, copies, observation };
   const claim = peerClaim(input);
   if (claim !== null) return { kind: 'blocked', copy: null, why: claimText(input, claim) };
+  if (
+    copy !== null &&
+    otherMembers(inventory).includes(copy.cluster) &&
+    isUnreachableStandalone(observation.clusters[copy.cluster])
+  )
+    return { kind: 'peer', copy };
   const detail = copy === null ? undefined : detailOfCopy(observation, copy);
   if (detail?.onboot === true) return { kind: 'none' };
   const obstacle = onbootReturnObstacle(guest, copies, observation, record);
