@@ -1,6 +1,7 @@
 /** Recovery from an outdated view: a failover from the recorded copy's backup, or restoring its saved config. Pure. */
 import { apiResponds } from '../model/cluster/node-online.ts';
 import type { Decision, Gate, Copy } from '../model/decision.ts';
+import { INTERNAL } from '../model/internal.ts';
 import { configPath, guestLabel } from '../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
 import { detailOfCopy, guestsAt } from '../model/cluster/guest-lookup.ts';
@@ -75,11 +76,12 @@ export function recoveryGate(
   const serving = runs ? `; ${guestLabel(older)} on ${older.node} is running with old data` : '';
   const better = losslessAdvice(guestCase, view, entry);
   const restore = restoreAdvice(guestCase, recovery);
-  return fail(
+  const gate = fail(
     'outdated',
     `${outdatedText(view, entry)}${serving}`,
     better === null ? restore : `${better}; otherwise ${restore}`,
   );
+  return { ...gate, [INTERNAL]: { isConfigLost: entry.cause === 'lost' } };
 }
 
 /** The recovery that preserves all data of the recorded copy; null: there is none. */

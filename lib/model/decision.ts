@@ -94,6 +94,8 @@ export interface Gate extends z.infer<typeof StoredGate> {
     readonly plainEvidence?: string;
     /** For a failed `instance`: the node on which the same command would be accepted. */
     readonly runOn?: string;
+    /** For a failed `outdated`: the current copy has lost its config, which changes the advice. */
+    readonly isConfigLost?: boolean;
   };
 }
 

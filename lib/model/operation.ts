@@ -115,6 +115,8 @@ export const Operation = z.object({
    * then.
    */
   handedOver: z.object({ times: z.number().int(), done: z.number().int() }).optional(),
+  /** Why the operation last had to wait for a later run, the operator's next step, and how many steps were done then. */
+  deferred: z.object({ text: z.string(), next: z.string(), done: z.number().int() }).optional(),
   /** How many targets have been tried. It is set to the maximum when no other target is to be tried. */
   attempt: z.number().int(),
   steps: z.array(StepRecord),

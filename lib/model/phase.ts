@@ -201,3 +201,7 @@ export function endOperation(
   op.status = status;
   op.endedAt = now;
 }
+
+export function countDoneSteps({ steps }: Pick<Operation, 'steps'>): number {
+  return steps.filter(({ status }) => status === 'done').length;
+}

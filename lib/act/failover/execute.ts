@@ -12,6 +12,7 @@ import {
   StateError,
   rethrowIfResumable,
 } from '../../util/errors.ts';
+import { redact } from '../../util/redact.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { hasOnlyStatusCheck } from '../../model/inventory/status-only-check.ts';
 import { emptyGuestState } from '../../model/state/empty-state.ts';
@@ -34,7 +35,7 @@ import { createOperation } from '../operation/create.ts';
 import type { OperationOutcome } from '../operation/outcome.ts';
 import { QueuedError, acquiresSlotLater, whyQueued } from '../operation/restore-slot.ts';
 import { withNextStep } from '../operation/repeat-reads.ts';
-import { isRollbackOfFailure, phaseOf } from '../../model/phase.ts';
+import { countDoneSteps, isRollbackOfFailure, phaseOf } from '../../model/phase.ts';
 import { endOnOutdatedView } from './outdated-resume.ts';
 import { releaseClaim, whyOvertaken } from '../operation/claim.ts';
 import { withPinnedFiles } from '../../inventory/pin-files.ts';
@@ -156,6 +157,9 @@ export async function executeOperation(context: ActContext, op: Operation): Prom
     if (error instanceof DeferredError) {
       // An operation does not age while it waits for others.
       recordWait(op, begunAt, context.runtime.clock.now());
+      // The alert is sent by a run, which may be another process. Lost quorum has one alert for the whole cluster.
+      if (error.hint === undefined || error.cause instanceof NoQuorumError) delete op.deferred;
+      else op.deferred = { text: redact(error.message), next: redact(error.hint), done: countDoneSteps(op) };
       context.operations.save(op);
       clearHandOver(operation, op);
     }

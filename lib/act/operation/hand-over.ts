@@ -1,5 +1,6 @@
 /** Detects handed-over operations that make no progress because their detached process is killed every time. */
 import type { Operation } from '../../model/operation.ts';
+import { countDoneSteps } from '../../model/phase.ts';
 import type { ActContext } from './context.ts';
 
 /** After this many processes without progress, another one would not help. */
@@ -10,7 +11,7 @@ const MAX_STALLED_HANDOVERS = 2;
  * progress, in which case this run must execute the operation itself. Throws StateError.
  */
 export function recordHandOver({ operations, reporter }: ActContext, op: Operation): boolean {
-  const done = op.steps.filter((step) => step.status === 'done').length;
+  const done = countDoneSteps(op);
   const before = op.handedOver?.done === done ? op.handedOver.times : 0;
   if (before < MAX_STALLED_HANDOVERS) {
     op.handedOver = { times: before + 1, done };

@@ -19,6 +19,7 @@ import { ALERT_DELAY_MS, visibilityAlerts } from './visibility-alerts.ts';
 import { pauseAlerts } from './pause-alerts.ts';
 import { dailyCheckAlerts, jobAlerts } from './protection-alerts.ts';
 import type { Operation } from '../../model/operation.ts';
+import { countDoneSteps } from '../../model/phase.ts';
 import type { Alert } from './notices.ts';
 import { addTo } from '../../util/lists.ts';
 import { listed } from '../../util/text.ts';
@@ -45,7 +46,7 @@ export function alertsOf(
   running: readonly Operation[] = [],
 ): Alert[] {
   const alerts = [
-    ...guestAlerts(result, inventory, now),
+    ...guestAlerts(result, inventory, running, now),
     ...bootOrderAlerts(result),
     ...visibilityAlerts(result, inventory),
     ...poweredOffAlerts(result, inventory, now),
@@ -53,7 +54,7 @@ export function alertsOf(
     ...lowSpaceAlerts(result, inventory),
     ...pauseAlerts(result, inventory, now),
     ...dailyCheckAlerts(result),
-    ...jobAlerts(result, running, now),
+    ...jobAlerts(result, inventory, running, now),
   ];
   return withDowntime(alerts, result, { inventory, running, now });
 }
@@ -68,7 +69,12 @@ type AlertReason = Pick<Alert, 'text' | 'next' | 'delayMs' | 'replacesDown' | 'a
   readonly title?: string;
 };
 
-function guestAlerts(result: RunResult, inventory: Inventory, now: number): Alert[] {
+function guestAlerts(
+  result: RunResult,
+  inventory: Inventory,
+  running: readonly Operation[],
+  now: number,
+): Alert[] {
   const { state, decisions, findings, outcomes } = result;
   const ofNode = nodeDownReasons(result, inventory, now);
   const off = new Set(guestsInErrorState(state, decisions));
@@ -83,8 +89,9 @@ function guestAlerts(result: RunResult, inventory: Inventory, now: number): Aler
   for (const { container, outcome } of outcomes)
     if (outcome.status === 'cancelled' && outcome.next !== undefined && !off.has(container))
       addTo(reasons, container, { text: outcome.text, next: outcome.next, delayMs: ALERT_DELAY_MS });
-  for (const { container, text, next } of result.problems)
-    if (container !== undefined) addTo(reasons, container, { text, ...(next === undefined ? {} : { next }) });
+  for (const { id, container, deferred, steps } of running)
+    if (deferred?.done === countDoneSteps({ steps }))
+      addTo(reasons, container, { text: deferred.text, next: deferred.next, parts: [id] });
   for (const { container, text, later } of findings) if (later !== true) addTo(reasons, container, { text });
   const urgent = [...reasons].map(([container, all]) => {
     const next = all.find((why) => why.next !== undefined)?.next;
@@ -171,6 +178,7 @@ function whyBlocked(decision: Decision): AlertReason {
     ...(next === null ? {} : { next }),
     // Once the last obstacle is gone, the operator needs the command that is left.
     ...(stuck?.gate === 'auto' && offline === undefined ? { parts: ['auto'] } : {}),
+    ...(stuck?.[INTERNAL]?.isConfigLost === true ? { parts: ['lost config'] } : {}),
     ...(isAwaitingPeer(decision) ? silentPeerAlert(decision) : {}),
   };
 }

@@ -1,6 +1,8 @@
 /** Alerts for guests that are running, but would not survive the next node failure. Pure. */
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { isLeftToPeer } from '../../decide/instances.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import { otherMembers } from '../../model/inventory/mutual.ts';
 import type { Operation } from '../../model/operation.ts';
 import { isMoving } from './bundling.ts';
 import type { Alert } from './notices.ts';
@@ -23,6 +25,7 @@ export function dailyCheckAlerts({ state }: RunResult): Alert[] {
 /** Alerts for copies that a backup or replication job misses. */
 export function jobAlerts(
   { state, decisions }: RunResult,
+  inventory: Inventory,
   running: readonly Operation[],
   now: number,
 ): Alert[] {
@@ -30,6 +33,8 @@ export function jobAlerts(
     const { container } = decision;
     const { coverage, current } = state.containers[container] ?? {};
     if (coverage?.problem == null || coverage.vmid !== current?.vmid || isLeftToPeer(decision)) return [];
+    // The other instance reports this, and its jobs cannot be changed while its node is down.
+    if (otherMembers(inventory).includes(current.cluster)) return [];
     return {
       key: `jobs ${container}`,
       container,

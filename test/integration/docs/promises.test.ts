@@ -6,13 +6,21 @@ import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { syncClone } from '../../../lib/features/sync/act/sync.ts';
+import { readService } from '../../../lib/features/sync/observe/service.ts';
+import { openGit } from '../../../lib/features/sync/system/git.ts';
 import { Home } from '../../faults/random/default-setup/home.ts';
 import type { Setup } from '../../faults/random/default-setup/setups.ts';
+import { publish } from '../sync/repository.ts';
 
 type Step = string | ((inventoryFile: string) => void);
 
-async function homeFor(t: TestContext, topology: Setup['topology'] = 'three-nodes'): Promise<Home> {
-  const home = new Home({ topology, alerts: 'email', job: 'all guests', isLarge: false });
+async function homeFor(
+  t: TestContext,
+  topology: Setup['topology'] = 'three-nodes',
+  job: Setup['job'] = 'all guests',
+): Promise<Home> {
+  const home = new Home({ topology, alerts: 'email', job, isLarge: false });
   t.after(() => {
     for (const runner of home.stage.machines.alive.values()) runner.die();
     home.stage.close();
@@ -107,6 +115,36 @@ const NOTIFIED: Readonly<Record<string, readonly [readonly Step[], RegExp, Setup
     /web.*ProxWarden on pve1/s,
     'mutual',
   ],
+  'a backup lock that only root can remove': [
+    ['api POST /nodes/pve1/vzdump vmid=103 storage=nas mode=snapshot', 'kill the vzdump of 103', 'cron'],
+    /qm unlock 103/,
+  ],
+  'votes that only root can lower': [['kill pve2', 'cron 4'], /pvecm expected 1/, 'two-nodes'],
+  'a restored copy that lacks the proof for its start': [
+    [
+      'kill pve2',
+      'cron 4',
+      'after /POST .nodes.pve..lxc /: always /GET .cluster.ha/ answers 500 got timeout',
+      'run failover --node pve2 --confirm-off pve2',
+      'expect said /the start has been waiting/',
+      'cron 3 --detach',
+      'join',
+      'expect nothing runs of db',
+      'expect 1 mails of /has been waiting/',
+    ],
+    /the start has been waiting/,
+  ],
+  'an unknown earlier onboot': [
+    [
+      edit(/^ +vmid: 101.*\n/m, '$&    failover: { autostart: proxwarden }\n'),
+      'cron',
+      'wipe state',
+      'cron',
+      edit(/^.*\{ autostart: proxwarden \}\n/m, ''),
+      'cron 2',
+    ],
+    /pct set 101 --onboot 1/,
+  ],
   'a disconnected node, whose guest is not started elsewhere': [
     ['cut pve2', 'cron 4', 'wait 1h', 'cron', 'expect copies db 1'],
     /pve2 is down/,
@@ -141,4 +179,40 @@ test('the guests of a mutual pair return to a node that has lost its guests and 
   await home.step('expect vmid 101 on pve1', 'expect vmid 103 on pve1', 'reboot pve1');
   await home.minutes(4);
   await home.step('expect running web on pve1', 'expect running hass on pve1');
+});
+
+test('only the node with the copy asks for a change of its backup job, also after it has failed', async (t) => {
+  const home = await homeFor(t, 'mutual', 'vmids');
+  await home.step('kill pve1', 'as pve2', 'cron 3', 'run failover --node pve1 --confirm-off pve1', 'cron 2');
+  await home.step('expect 1 mails of /pvesh set/', 'revive pve1', 'wait 1m', 'cron', 'as pve1', 'cron');
+  await home.step('kill pve2', 'cron 4', 'expect mail /pve2 is down/', 'expect 1 mails of /pvesh set/');
+});
+
+test('the guests of a node that is off do not block the uninstall on the other node of a mutual pair', async (t) => {
+  const home = await homeFor(t, 'mutual');
+  const uninstall = 'run uninstall --cron --dir no-service --yes';
+  await home.step('as pve1', uninstall, 'expect onboot 101@pve1 on', 'kill pve1', 'as pve2', uninstall);
+  await home.step(
+    'expect not said /on pve1. keeps onboot=0/',
+    'expect said /web .*`proxwarden uninstall` on pve1/',
+  );
+});
+
+test('the default setup notifies of a sync that no longer runs, if it was scheduled', async (t) => {
+  const home = await homeFor(t);
+  const { folder, clock } = home.stage;
+  const dir = join(folder, 'inventory');
+  publish(dir, folder, '');
+  const [git, service] = [openGit(dir, process.env, t.signal), await readService(undefined, {})];
+  const sync = (isScheduled: boolean) => syncClone({ git, dir, service, clock, dryRun: false, isScheduled });
+  await sync(false);
+  await home.step('wait 61m', 'cron', 'wait 5m', 'cron', 'expect no mail');
+  await sync(true);
+  // After a power cut, the first poll precedes the first sync.
+  await home.step('wait 61m', 'cron', 'expect no mail');
+  await sync(false);
+  await home.step('cron', 'wait 61m', 'cron', 'wait 5m', 'cron 2');
+  await home.step('expect mail /proxwarden install --sync/', 'expect subjects sync has stopped');
+  await sync(true);
+  await home.step('cron', 'expect subjects Resolved: .*sync');
 });

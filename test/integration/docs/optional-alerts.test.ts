@@ -1,0 +1,59 @@
+/** The alerts that the manual promises for plugs and the five-minute job: scenarios, played with a mail target. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { parse } from 'yaml';
+import * as z from 'zod';
+import { readInventory } from '../../scenarios/harness/inventory.ts';
+import { Stage } from '../../scenarios/harness/stage.ts';
+import { carryOut } from '../../scenarios/harness/steps.ts';
+import { WorldFile } from '../../scenarios/harness/world.ts';
+
+const NOTIFY = `
+notify:
+  to:
+    - email: { server: 'smtp://10.0.0.25:25', plaintext: true, from: a@example.org, to: b@example.org }
+`;
+const DAILY_CHECK = ['cron', 'wait 24h', 'cron'];
+
+/** For each event: a scenario, the promised notification, and steps that replace the scenario's own. */
+const NOTIFIED: Readonly<Record<string, readonly [string, RegExp, (readonly string[])?]>> = {
+  'a plug that fails just before the start': [
+    'start-waits-for-an-answer',
+    /waiting for \d+ min.*fence confirm/s,
+    ['cron', 'kill pve1', 'after /POST .nodes.pve2.lxc /: plugs silent', 'cron 10 --detach', 'join'],
+  ],
+  'a plug that does not respond': ['node-dies', /pve1: .*(fence|plug)/, ['plugs silent', ...DAILY_CHECK]],
+  'a last node whose configs may be outdated': ['two-nodes-stale-survivor', /power off pve1/],
+  'a last node whose peer may have had power': ['two-nodes-last-one-not-alone', /does not run this command/],
+  'an original that started after its delay': ['pair-return-too-late', /split-brain/],
+  'a lost config': ['outdated-qdevice-config-lost', /ssh .*1000101\.conf/],
+  'a five-minute job that has stopped': ['five-minute-job-stops', /gap between backups of web/],
+  'a five-minute job that keeps less than a day': [
+    'five-minute-job-stops',
+    /keep-last/,
+    ['api PUT /cluster/backup/proxwarden-frequent prune-backups=keep-last=7', ...DAILY_CHECK],
+  ],
+  'a five-minute job that reads a whole guest': [
+    'five-minute-job-stops',
+    /reads all of VM 900/,
+    ['api POST /nodes/pve1/qemu vmid=900', ...DAILY_CHECK],
+  ],
+};
+
+for (const [event, [name, promised, steps]] of Object.entries(NOTIFIED))
+  test(`a notification reports ${event}`, async (t) => {
+    const scenario = join('test', 'scenarios', name);
+    const read = (file: string): unknown => parse(readFileSync(join(scenario, file), 'utf8'));
+    const inventory = readInventory(scenario) + NOTIFY;
+    const stage = new Stage(WorldFile.parse(read('world.yaml') ?? {}), { inventory, scenario });
+    t.after(() => stage.close());
+    const mails = (): string => stage.mails.map(({ subject, text }) => `${subject}\n${text}`).join('\n');
+    for (const step of steps ?? z.array(z.string()).parse(read('steps.yaml'))) {
+      await carryOut(stage, step);
+      await stage.run(stage.settled());
+      if (promised.test(mails())) break;
+    }
+    assert.match(mails(), promised);
+  });
