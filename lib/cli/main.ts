@@ -239,6 +239,8 @@ const REPEATABLE_ARGS = new Set([
   'endpoint',
   'cleanup vmid',
   'cleanup yes',
+  'cleanup accept-loss',
+  'cleanup acceptLoss',
   'script words',
 ]);
 

@@ -1,8 +1,9 @@
 /** Lets a planned move wait for a backup that ProxWarden is making of the guest. */
 import type { Operation } from '../../model/operation.ts';
 import { livenessOf } from '../../state/lock/owner.ts';
-import { waitingFor } from '../../util/waits.ts';
 import type { ActContext } from './context.ts';
+import { pollUntil } from '../../util/poll.ts';
+import { refuseBusy } from './running.ts';
 
 const POLL_INTERVAL_MS = 2_000;
 const WAIT_MAX_MS = 3 * 3_600_000;
@@ -22,14 +23,27 @@ export function ownBackupOf({ operations, runtime }: ActContext, guest: string):
 /** Also returns when the time is up. The move is then refused because the guest is busy. */
 export async function waitForOwnBackup(context: ActContext, guest: string): Promise<void> {
   const { runtime, reporter, signal } = context;
-  for (let ms = 0; ms < WAIT_MAX_MS && ownBackupOf(context, guest) !== undefined; ms += POLL_INTERVAL_MS) {
-    if (ms === 0)
-      reporter.report({
-        kind: 'note',
-        level: 'info',
-        container: guest,
-        text: 'waiting for its backup to finish',
-      });
-    await waitingFor(`the backup of ${guest}`, runtime.clock.sleep(POLL_INTERVAL_MS, signal));
-  }
+  if (ownBackupOf(context, guest) === undefined) return;
+  reporter.report({
+    kind: 'note',
+    level: 'info',
+    container: guest,
+    text: 'waiting for its backup to finish',
+  });
+  await pollUntil(runtime.clock, signal, {
+    what: `the backup of ${guest}`,
+    everyMs: POLL_INTERVAL_MS,
+    limitMs: WAIT_MAX_MS,
+    read: () => ownBackupOf(context, guest),
+    isDone: (backup) => backup === undefined,
+  });
+}
+
+/** Throws LockedError if the guest has an operation that this move would not wait for. */
+export function refuseBusyMove(
+  context: ActContext,
+  name: string,
+  { isPlanned }: { readonly isPlanned: boolean },
+): void {
+  if (!isPlanned || ownBackupOf(context, name) === undefined) refuseBusy(context, { name });
 }

@@ -4,7 +4,6 @@ import { printOut } from '../terminal/print.ts';
 import type { Invocation } from '../command.ts';
 import { isActionable, moveGuest } from '../move/move.ts';
 import { moveSeveral } from '../move/move-several.ts';
-import { refuseBusy } from '../../act/operation/running.ts';
 import { UsageError } from '../arguments/usage-errors.ts';
 import { requireGuest, withSession, type Session } from '../session.ts';
 import { prompterFor, type Prompter } from '../terminal/prompt.ts';
@@ -18,7 +17,7 @@ import { listed } from '../../util/text.ts';
 import type { CommonArgs } from '../directories.ts';
 import { requesterOf, type RequesterArgs } from '../user-name.ts';
 import { executePlan, saveDryRunPlan } from '../move/saved-plans.ts';
-import { ownBackupOf } from '../../act/operation/own-backup.ts';
+import { refuseBusyMove } from '../../act/operation/own-backup.ts';
 
 interface FailbackArgs extends CommonArgs, RequesterArgs {
   readonly plan: string | undefined;
@@ -52,7 +51,7 @@ export async function runFailback(args: FailbackArgs, invocation: Invocation): P
     if (name === undefined || second !== undefined)
       return several(session, { ...args, names }, consentOf, asker);
     const guest = requireGuest(session.inventory, name);
-    if (ownBackupOf(session, name) === undefined) refuseBusy(session, guest);
+    refuseBusyMove(session, name, { isPlanned: true });
     const { decision, home, current } = await decideFailback(session, guest, consentOf);
     if (decision !== null) {
       await confirm(session, [decision], args.dryRun ? null : asker);

@@ -7,7 +7,6 @@ import { moveSeveral } from '../move/move-several.ts';
 import { executePlan, saveDryRunPlan } from '../move/saved-plans.ts';
 import { printOut } from '../terminal/print.ts';
 import { UsageError } from '../arguments/usage-errors.ts';
-import { refuseBusy } from '../../act/operation/running.ts';
 import { takeOverOperation } from '../../act/failover/execute.ts';
 import { requireGuest, withSession, type Session } from '../session.ts';
 import type { FailoverRequest } from '../../model/decision.ts';
@@ -21,7 +20,7 @@ import { listed } from '../../util/text.ts';
 import { parseDuration } from '../../util/units.ts';
 import type { CommonArgs } from '../directories.ts';
 import { requesterOf, type RequesterArgs } from '../user-name.ts';
-import { ownBackupOf } from '../../act/operation/own-backup.ts';
+import { refuseBusyMove } from '../../act/operation/own-backup.ts';
 
 interface FailoverArgs extends CommonArgs, RequesterArgs {
   readonly dryRun: boolean;
@@ -77,7 +76,7 @@ export async function runFailover(args: FailoverArgs, invocation: Invocation): P
       await takeOverOperation(session, op);
       return finishAndPrint(session, op, args.json);
     }
-    if (args.planned !== true || ownBackupOf(session, name) === undefined) refuseBusy(session, guest);
+    refuseBusyMove(session, name, { isPlanned: args.planned === true });
     const request = requestOf(args, guest);
     const {
       decisions: [decision],

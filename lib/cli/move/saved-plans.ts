@@ -1,7 +1,7 @@
 /** Stores the plans of dry runs, and executes them and those of `decide`: exactly as planned, or not at all. */
 import { confirmationText, confirmNodeOff } from '../../act/fence/confirm.ts';
 import type { ActContext } from '../../act/operation/context.ts';
-import { busyGuests, refuseBusy } from '../../act/operation/running.ts';
+import { busyGuests } from '../../act/operation/running.ts';
 import { decideOnCompleteReads } from '../../act/run/repeat-request.ts';
 import { decideFailbacks, decideRequest, decideRequests } from '../../act/run/request.ts';
 import { resolveNodeKey } from '../../decide/begin-suspension.ts';
@@ -19,6 +19,7 @@ import { requireGuest, type Session } from '../session.ts';
 import { operatorName } from '../user-name.ts';
 import { isActionable, moveGuest, planCommand, planLine, type MoveArgs } from './move.ts';
 import { moveSeveral } from './move-several.ts';
+import { refuseBusyMove } from '../../act/operation/own-backup.ts';
 
 /** Stores a dry run's plan for `--plan ID`. Returns null if it has no actions. */
 export function saveDryRunPlan(
@@ -50,8 +51,9 @@ export async function executePlan(session: Session, args: PlanArgs): Promise<Exi
   const { inventory, state, runtime } = session;
   const [first, second] = args.names.map((name) => requireGuest(inventory, name));
   const guest = second === undefined ? first : undefined;
-  if (guest !== undefined) refuseBusy(session, guest);
   const plan = loadPlan(state.local, args.plan, runtime.clock.now());
+  const isPlanned = plan.failback !== undefined || isPlannedMove(plan);
+  if (guest !== undefined) refuseBusyMove(session, guest.name, { isPlanned });
   assertSameKind(plan, args);
   if (plan.inventory !== inventory.digest) throw staleError(plan, 'the inventory has changed');
   assertConfirmationOpen(plan, state.read());

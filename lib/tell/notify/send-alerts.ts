@@ -183,13 +183,13 @@ function upOf({ decisions, observation }: RunResult): Set<string> {
 
 /**
  * The parts of the alerts whose change requires a write. Texts contain ages that change every minute, so only those
- * that `status` shows are kept current.
+ * that `status` or `report` shows are kept current.
  */
 function comparisonKey(needs: State['needs']): string {
   return JSON.stringify(
     Object.entries(needs).map(
       ([key, { since, toldAt, container, title, text, next, fingerprint, dormant, parts }]) =>
-        isShownInStatus(key)
+        isShownInStatus(key) || key.startsWith('jobs ')
           ? [key, since, toldAt, container, title, text, next, fingerprint, dormant, parts]
           : [key, since, toldAt, fingerprint],
     ),

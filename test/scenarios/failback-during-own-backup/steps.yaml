@@ -13,3 +13,10 @@
 - join
 - expect running web on pve1
 - expect running db on pve1
+- run failover web --planned --dry-run
+- run backup web &
+- wait 1s
+- run failover web --plan PLAN --yes
+- expect exit 0
+- join
+- expect running web on pve2

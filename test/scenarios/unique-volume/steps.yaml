@@ -12,7 +12,7 @@
 - expect vmid 101 on pve1
 - run cleanup --node pve1 --accept-loss mp0
 - expect exit 2
-- run cleanup web --now --vmid 101 --accept-loss mp0 --yes web
+- run cleanup web --now --vmid 101 --accept-loss mp0 --accept-loss mp1 --yes web
 - expect no vmid 101
 - run cleanup web --backups --yes web
 - expect exit 0

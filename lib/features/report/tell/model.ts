@@ -310,10 +310,12 @@ function noticesOf(
       ? ['no cluster is reachable, so this report shows the last known state']
       : []),
     ...(only === undefined ? leftInventory(inventory, state).map(({ text }) => text) : []),
-    ...Object.keys(inventory.guests).flatMap((name) => {
-      const text = state.containers[name]?.coverage?.problem ?? null;
-      return text !== null && (only?.has(name) ?? true) ? [text] : [];
-    }),
+    ...new Set(
+      Object.keys(inventory.guests).flatMap((name) => {
+        const text = state.containers[name]?.coverage?.problem ?? null;
+        return text !== null && (only?.has(name) ?? true) ? [text] : [];
+      }),
+    ),
     ...problems,
   ];
 }

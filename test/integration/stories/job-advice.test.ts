@@ -1,0 +1,35 @@
+/** The command for a backup job replaces its whole list, so an outdated one would remove a guest from the job. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { parse } from 'yaml';
+import { readInventory } from '../../scenarios/harness/inventory.ts';
+import { Stage } from '../../scenarios/harness/stage.ts';
+import { carryOut } from '../../scenarios/harness/steps.ts';
+import { WorldFile } from '../../scenarios/harness/world.ts';
+
+const FOLDER = 'test/scenarios/alert-job-misses-copy';
+
+test('the report after a backup job was edited', async (t) => {
+  const world = WorldFile.parse(parse(readFileSync(`${FOLDER}/world.yaml`, 'utf8')));
+  const stage = new Stage(world, { inventory: readInventory(FOLDER) });
+  t.after(() => stage.close());
+  const outputOf = async (...steps: readonly string[]): Promise<string> => {
+    for (const step of steps) {
+      await carryOut(stage, step);
+      await stage.run(stage.settled());
+    }
+    return stage.log.recent();
+  };
+  await outputOf('cron', 'run failover web db --planned --yes', 'cron');
+  await outputOf('job nightly covers 101,102,103,104', 'wait 15m', 'cron');
+
+  await t.test('has only the current command', async () => {
+    const lists = (await outputOf('run report --json')).match(/(?<=nightly --vmid )[\d,]+/g);
+    assert.ok(lists !== null);
+    for (const list of lists) assert.match(list, /,104,/);
+  });
+  await t.test('shows a command that several guests share once', async () => {
+    assert.equal((await outputOf('run report')).match(/⚠ .*nightly/g)?.length, 1);
+  });
+});
