@@ -1,36 +1,23 @@
-/** Runs the command line: finds the command, loads only that one, and turns errors into one line and an exit code. */
-import { existsSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+/** Runs the command line: finds the command, parses its flags, and runs it. */
 import yargs from 'yargs';
-import {
-  InputError,
-  OtherInstanceError,
-  EXIT,
-  messageOf,
-  ProxwardenError,
-  PveError,
-  type ExitCode,
-} from '../util/errors.ts';
+import { InputError, EXIT, type ExitCode } from '../util/errors.ts';
 import { redact } from '../util/redact.ts';
-import {
-  annotationCommand,
-  problemAnnotations,
-  escapeWorkflowCommands,
-} from '../tell/progress/github-actions.ts';
-import { oneLine, printable, plainText } from '../util/text.ts';
-import { commandLineOf, type CommandHelp, type Invocation, type RegisteredCommand } from './command.ts';
+import { escapeWorkflowCommands } from '../tell/progress/github-actions.ts';
+import { printable } from '../util/text.ts';
+import type { CommandHelp, Invocation, RegisteredCommand } from './command.ts';
 import type { Io } from './terminal/io.ts';
 import { formatHelp } from './arguments/help.ts';
 import { completions } from './arguments/completion.ts';
 import { shortHelp, fullHelp, type CommandGroup } from './arguments/overview.ts';
-import { toCommandFailure, printErr, printFailure } from './terminal/print.ts';
 import { suggestFlag, toUsageError, UnknownFlagError, UsageError } from './arguments/usage-errors.ts';
-import { closestMatch, InventoryError } from '../inventory/problems.ts';
+import { closestMatch } from '../inventory/problems.ts';
 import type { Inventory } from '../model/inventory/inventory.ts';
 import { openInventory } from './session.ts';
 import { delegateToOwner } from './as-owner.ts';
 import { resolveGuestArgs } from './arguments/guest-names.ts';
 import { stateOfOpenOperations } from './local-state.ts';
+import { keepLastValue } from './arguments/repeated-flags.ts';
+import { isDebug, reportError } from './report-error.ts';
 
 /** The bundler fills this in; sources that Node runs directly have none. */
 declare const PROXWARDEN_VERSION: string | undefined;
@@ -218,96 +205,4 @@ function sanitizedIo(io: Io, env: Readonly<Record<string, string | undefined>>, 
       return io.columns;
     },
   };
-}
-
-function isDebug(argv: readonly string[]): boolean {
-  return argv.some(
-    (word, i) =>
-      ['--debug', '--debug=true', '--log-level=debug'].includes(word) ||
-      (word === '--log-level' && argv[i + 1] === 'debug'),
-  );
-}
-
-/** The message repeats a mistyped word, cut to this many characters. */
-const MAX_USAGE_MESSAGE_LENGTH = 400;
-
-/** Repeatable arguments, as in `check dns web`. An entry `COMMAND ARGUMENT` applies only to that command. */
-const REPEATABLE_ARGS = new Set([
-  '_',
-  '--',
-  'names',
-  'endpoint',
-  'cleanup vmid',
-  'cleanup yes',
-  'cleanup accept-loss',
-  'cleanup acceptLoss',
-  'script words',
-]);
-
-/**
- * If a flag is given twice, the last value wins. yargs' own duplicate-arguments-array setting would also keep only the
- * last of several names.
- */
-function keepLastValue(args: Record<string, unknown>): void {
-  const command = Array.isArray(args['_']) ? String(args['_'][0]) : '';
-  for (const [key, value] of Object.entries(args))
-    if (Array.isArray(value) && !REPEATABLE_ARGS.has(key) && !REPEATABLE_ARGS.has(`${command} ${key}`))
-      args[key] = value.at(-1);
-}
-
-function reportError(
-  error: unknown,
-  argv: readonly string[],
-  { io, runtime, signal }: Invocation,
-  command: string | undefined,
-): ExitCode {
-  const debug = isDebug(argv) || runtime.env['PROXWARDEN_DEBUG'] !== undefined;
-  // An aborted request's error is uninformative and is not shown. An operation reports its own progress.
-  const interrupted = signal.aborted && (error instanceof PveError || !(error instanceof ProxwardenError));
-  const fail = (message: string, exitCode: ExitCode): ExitCode => {
-    printFailure(io, { message, exitCode });
-    return exitCode;
-  };
-  if (error instanceof UsageError) {
-    const suggestion = error.meant === undefined ? '' : `; did you mean ${error.meant}?`;
-    const help = `proxwarden ${command === undefined ? '' : `${command} `}--help`;
-    return fail(
-      `${plainText(error.message, MAX_USAGE_MESSAGE_LENGTH)}${suggestion} (see \`${help}\`)`,
-      EXIT.usage,
-    );
-  }
-  if (error instanceof ProxwardenError && !interrupted) {
-    const there =
-      error instanceof OtherInstanceError
-        ? { hint: `run \`${commandLineOf({ words: argv })}\` on ${error.node}` }
-        : {};
-    printFailure(io, { ...toCommandFailure(error), ...there });
-    const title = `proxwarden ${command ?? ''}`.trim();
-    const annotations =
-      error instanceof InventoryError
-        ? problemAnnotations(title, error.problems, repositoryOf)
-        : [annotationCommand('error', title, oneLine(error.message))];
-    for (const annotation of annotations) io.workflow?.(annotation);
-    if (debug && error.cause !== undefined)
-      printErr(
-        io,
-        error.cause instanceof Error ? (error.cause.stack ?? error.cause.message) : messageOf(error.cause),
-      );
-    return error.exitCode;
-  }
-  if (interrupted)
-    return fail('interrupted; any operation that had started is recorded in its journal', EXIT.failed);
-  fail(
-    `unexpected error: ${oneLine(messageOf(error))} (this is a bug; --log-level debug prints the stack trace)`,
-    EXIT.failed,
-  );
-  if (debug && error instanceof Error) printErr(io, error.stack ?? '');
-  return EXIT.failed;
-}
-
-/** The git work tree that a file is in. */
-function repositoryOf(file: string): string | null {
-  const parent = dirname(file);
-  if (existsSync(join(parent, '.git'))) return parent;
-  return parent === file ? null : repositoryOf(parent);
 }

@@ -26,7 +26,7 @@ const $ = sh({ env: { PATH: '/usr/bin:/bin:/usr/sbin:/sbin', LC_ALL: 'C' }, time
  * The words to put before a command so that it runs as `user`, and is killed when this process ends. The environment
  * stays unchanged, including HOME. Throws FailedError.
  */
-export async function asUser({ uid, gid }: User): Promise<[string, ...string[]]> {
+async function asUser({ uid, gid }: User): Promise<[string, ...string[]]> {
   const setpriv = (await $`sh -c ${'command -v setpriv'}`).stdout.trim();
   if (setpriv === '')
     throw new FailedError(`cannot switch to user ${uid}, because setpriv is missing`, {

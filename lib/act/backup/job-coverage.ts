@@ -21,7 +21,7 @@ import { listed } from '../../util/text.ts';
 const RECHECK_MS = 15 * 60_000;
 
 /** The command for a job must include the copies of all guests that move together, so it waits this long for them. */
-const MOVE_WAIT_MS = 30 * 60_000;
+export const MOVE_WAIT_MS = 30 * 60_000;
 
 /**
  * Reads the jobs if a copy is unchecked, was not covered, or was deleted. The advice for all guests is then renewed

@@ -1,12 +1,12 @@
 /** The last part of `cleanup`: the backups that ProxWarden made of deleted copies, which no job prunes anymore. */
-import { listGuestBackups } from '../act/backup/list.ts';
-import { planPrune, pruneNow } from '../act/backup/prune.ts';
-import type { ProtectedGuest } from '../model/inventory/inventory.ts';
-import { FailedError, InputError, messageOf, rethrowUnlessStepFailed } from '../util/errors.ts';
-import { counted, listed } from '../util/text.ts';
-import type { Session } from './session.ts';
-import { printOut } from './terminal/print.ts';
-import { askYesNo, prompterFor } from './terminal/prompt.ts';
+import { listGuestBackups } from '../../act/backup/list.ts';
+import { planPrune, pruneNow } from '../../act/backup/prune.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { FailedError, InputError, messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
+import { counted, listed } from '../../util/text.ts';
+import type { Session } from '../session.ts';
+import { printOut } from '../terminal/print.ts';
+import { askYesNo, prompterFor } from '../terminal/prompt.ts';
 
 const KEEP_NONE = { last: 0, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
 

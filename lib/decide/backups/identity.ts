@@ -126,7 +126,7 @@ export function postdatesCopy(
 /**
  * Whether backups of that epoch are of the current copy, either as it is now or as it was before it took over again.
  */
-export function isEpochOfCopy({ epoch, was }: Pick<Copy, 'epoch' | 'was'>, of: number): boolean {
+function isEpochOfCopy({ epoch, was }: Pick<Copy, 'epoch' | 'was'>, of: number): boolean {
   return of === epoch || of === was?.epoch;
 }
 

@@ -6,10 +6,9 @@ import { otherMembers } from '../../model/inventory/mutual.ts';
 import type { Operation } from '../../model/operation.ts';
 import { isMoving } from './bundling.ts';
 import type { Alert } from './notices.ts';
+import { MOVE_WAIT_MS } from '../../act/backup/job-coverage.ts';
 
 const DAY_MS = 86_400_000;
-/** How long the advice for the jobs waits for the remaining guests, whose copies it has to include. */
-const MOVE_WAIT_MS = 1_800_000;
 
 export function dailyCheckAlerts({ state }: RunResult): Alert[] {
   return (state.ahead?.found ?? []).map(({ key, title, text, guests }) => ({

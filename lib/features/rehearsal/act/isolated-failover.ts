@@ -55,30 +55,23 @@ export async function syncVerifiedFences(own: ActContext, { state }: ActContext)
   await own.state.update((s) => void Object.assign(s, { fenced, takesDown, suspectFences }));
 }
 
+const NODE_FIELDS = [
+  'clusters',
+  'lastSeenOnline',
+  'nodeVersions',
+  'silent',
+  'nodeStops',
+  'fenced',
+  'takesDown',
+  'suspectFences',
+  'watchdogs',
+  'pairChecks',
+] as const;
+
 function nodeStateOnly(from: State, to: State): State {
-  const {
-    clusters,
-    lastSeenOnline,
-    nodeVersions,
-    silent,
-    nodeStops,
-    fenced,
-    takesDown,
-    suspectFences,
-    watchdogs,
-  } = structuredClone(from);
-  if (from.pairChecks !== undefined) to.pairChecks = structuredClone(from.pairChecks);
-  return Object.assign(to, {
-    clusters,
-    lastSeenOnline,
-    nodeVersions,
-    silent,
-    nodeStops,
-    fenced,
-    takesDown,
-    suspectFences,
-    watchdogs,
-  });
+  for (const key of NODE_FIELDS)
+    if (from[key] !== undefined) Object.assign(to, { [key]: structuredClone(from[key]) });
+  return to;
 }
 
 /** An in-memory state. If the process exits, the state is lost, and the rehearsal is torn down, not resumed. */

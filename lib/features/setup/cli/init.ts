@@ -26,6 +26,8 @@ import { inventoryDir, type CommonArgs } from '../../../cli/directories.ts';
 import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
 import { shellQuote } from '../../../system/sh.ts';
 import { keepOutOfGit } from '../install/git.ts';
+import { setUpFrequentBackups } from './init/backups/frequent-backups.ts';
+import { protectAddedGuests, runGuidedSetup } from './init/guided-setup.ts';
 
 interface InitArgs extends Omit<CommonArgs, 'dryRun'>, Omit<InitFlags, 'ports'> {
   readonly ports: string | undefined;
@@ -62,7 +64,7 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
       throw new InputError(
         '--frequent-backups applies to the whole inventory and cannot be combined with these flags; run `proxwarden init --frequent-backups`',
       );
-    await (await import('./init/backups/frequent-backups.ts')).setUpFrequentBackups(context, args.print);
+    await setUpFrequentBackups(context, args.print);
     if (!args.print) await tellPeer();
     return EXIT.ok;
   }
@@ -137,7 +139,6 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
     await tellPeer();
     return EXIT.ok;
   }
-  const { runGuidedSetup, protectAddedGuests } = await import('./init/guided-setup.ts');
   // If no directory was given, `install` determines the owner of the state automatically.
   const named = (args.output ?? args.inventory) === undefined ? [] : ['--inventory', dir];
   const folders = [...named, ...(args.state === undefined ? [] : ['--state', args.state])];
