@@ -12,6 +12,11 @@ export const adopt = defineCommand({
         requiresArg: true,
         describe: "the cluster or stand-alone node of that vmid, if it is not the guest's own",
       })
+      .option('yes', {
+        type: 'boolean',
+        default: false,
+        describe: 'adopt the guest even if its name, addresses and MAC addresses all differ',
+      })
       .example('$0 adopt dns 101', 'after you have replaced its network card, or gone back to the original')
       .epilogue('Nothing is started, stopped or deleted. The other copies are kept stopped from then on.'),
   run: (args, invocation) => runAdopt(args, invocation),

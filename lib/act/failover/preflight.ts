@@ -1,4 +1,5 @@
 /** Checks, just before an operation changes anything, that it is still needed and still possible. */
+import { knownMacs } from '../../decide/backups/identity.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { decide } from '../../decide/decide.ts';
 import { graceLeftMs, graceOverlapMs } from '../../decide/health/grace.ts';
@@ -23,7 +24,7 @@ import { originOf } from '../../decide/target/bridges.ts';
 import { newestOnboot } from '../../decide/backups/onboot.ts';
 import { blockingGate } from '../../decide/gate.ts';
 import { isConfirmedFailover, repeatFailedReads } from '../operation/repeat-reads.ts';
-import { newerBackupDoubt } from '../../decide/backups/storages.ts';
+import { newerBackupDoubt, newerBackupWithOtherMac } from '../../decide/backups/storages.ts';
 import { warning, type StepNote } from '../../model/step-note.ts';
 
 /**
@@ -85,8 +86,13 @@ async function decideAgain(context: OperationContext, action: FailoverAction): P
   const changed = actionDifference(decision.action, action, guest.cluster);
   if (changed !== null) throw new BlockedError(`the plan is out of date: ${changed}`);
   op.data.onboot ??= newestOnboot(guest, action.from, observation, state.read().containers[guest.name]);
+  const macs = knownMacs(guest, action.from, observation, state.read().containers[guest.name]);
   // As a warning, this reaches the notification about the result.
-  const doubt = action.volid === null ? null : newerBackupDoubt(guest, action.from, observation);
+  const doubt =
+    action.volid === null
+      ? null
+      : (newerBackupWithOtherMac(observation.backups, action.volid, macs) ??
+        newerBackupDoubt(guest, action.from, observation));
   if (doubt !== null) return warning(doubt);
   return `${action.mode === 'planned' ? 'plan still valid' : 'failure confirmed'} (${decision.verdict.reason})`;
 }

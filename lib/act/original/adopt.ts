@@ -1,14 +1,21 @@
 /** Makes a guest that an operator names the current copy of a protected guest. It starts, stops and deletes nothing. */
+import { isDeepStrictEqual } from 'node:util';
+import { NO_IDENTITY_NOTE, vmidKey, withIdentityNote } from '../../model/copies/identity-note.ts';
+import { PROXWARDEN_TAG, RETIRED_TAG, withoutLineage } from '../../model/copies/lineage.ts';
+import { isUnreachableStandalone } from '../../decide/nodes/unreachable-cluster.ts';
+import type { GuestDetail } from '../../model/cluster/observation.ts';
 import {
   adoptedLine,
   adoptionObstacle,
   knownAfterAdoption,
+  matchesNothing,
+  mistakenCopies,
   needsLine,
   type AdoptionInput,
 } from '../../decide/copies/adoption.ts';
 import { clustersOf, isSameVmid } from '../../decide/copies/clusters-and-vmids.ts';
 import { allCopies, copiesOf } from '../../decide/copies/find-copies.ts';
-import { whyLeftAlone, type Place } from '../../decide/copies/identity.ts';
+import { identityNoteOf, whyLeftAlone, type Place } from '../../decide/copies/identity.ts';
 import { copyKey, copyName } from '../../decide/copies/names.ts';
 import { resetCounts } from '../../decide/suspensions.ts';
 import { isSameKind, storedKind } from '../../model/cluster/guest-kind.ts';
@@ -30,11 +37,11 @@ import {
 import type { ActContext } from '../operation/context.ts';
 import { refuseOtherInstance, refuseOutdated } from '../operation/current-copy.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
-import { setConfig } from '../operation/read-back.ts';
+import { setConfig, setTags } from '../operation/read-back.ts';
 import { createOperation } from '../operation/create.ts';
 import { refuseBusy } from '../operation/running.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
-import { makeCurrent, withholdOnboot } from './identity-findings.ts';
+import { editNotes, makeCurrent, withholdOnboot, writeIdentityNote } from './identity-findings.ts';
 import { retireOnline } from './retire.ts';
 import { blockOlderCopies } from './unreachable-copies.ts';
 import { withViews } from '../../model/cluster/reading.ts';
@@ -42,6 +49,12 @@ import { withViews } from '../../model/cluster/reading.ts';
 export interface Adoption {
   readonly container: string;
   readonly adopted: Place;
+  /** What Proxmox VE shows of that guest; null: it cannot be read. */
+  readonly found: Pick<GuestDetail, 'hostname' | 'macs' | 'ips'> | null;
+  /** Nothing shows that it is the protected guest. */
+  readonly isUnmatched: boolean;
+  /** The guests whose adoption is undone. */
+  readonly released: readonly Copy[];
   /** The copies that are old copies from now on. Their data is kept. */
   readonly superseded: readonly Copy[];
   /** Those of them that could not be read, so their onboot is unchanged. */
@@ -65,7 +78,11 @@ export async function adoptGuest(
   const obstacle = adoptionObstacle(input);
   if (obstacle !== null)
     throw new BlockedError(...withSubject(guest.name, obstacle.why, { hint: obstacle.hint }));
-  const others = needsLine(input) ? allCopies(copies).filter((copy) => !isSameVmid(copy, place)) : [];
+  const released = mistakenCopies(input);
+  const detail = detailOfCopy(observation, place);
+  const others = needsLine(input)
+    ? allCopies(copies).filter((copy) => !isSameVmid(copy, place) && !released.includes(copy))
+    : [];
   const readable = others.filter((copy) => whyLeftAlone(input, copy) === null);
   const unread = others.filter((copy) => detailOfCopy(observation, copy) === undefined);
   const needsBackup = needsLine(input)
@@ -74,6 +91,9 @@ export async function adoptGuest(
   const adoption = {
     container: guest.name,
     adopted: place,
+    found: detail === undefined ? null : { hostname: detail.hostname, macs: detail.macs, ips: detail.ips },
+    isUnmatched: matchesNothing(input),
+    released,
     superseded: [...readable, ...unread],
     unread,
     needsBackup,
@@ -81,7 +101,9 @@ export async function adoptGuest(
   if (dryRun) return adoption;
   const steps: Step[] = [
     { name: 'record identity', run: (c) => recordIdentity(c, input) },
+    ...released.map((copy): Step => ({ name: `release ${copyKey(copy)}`, run: (c) => release(c, copy) })),
     ...(needsLine(input) ? takeOverSteps(input, readable) : []),
+    ...identityNoteSteps(input, readable),
   ];
   const reason = `adopt ${copyName(place, guest.cluster)}`;
   const op = createOperation(context, guest, { kind: 'reconcile', reason, action: null });
@@ -114,7 +136,13 @@ async function readAdoption(
     });
   const seen = await observeGuestFresh(context, guest, { backups: false });
   const [view, api, entry] = [seen.clusters[cluster], apis.get(cluster), inventory.clusters[cluster]];
-  if (view?.quorate !== true || api === undefined || entry === undefined)
+  // The last poll of a failed stand-alone node is enough to accept a new MAC address.
+  if (
+    view === undefined ||
+    !(view.quorate || isUnreachableStandalone(view)) ||
+    api === undefined ||
+    entry === undefined
+  )
     throw new InconclusiveError(`${guest.name}: no node with quorum responds in cluster ${cluster}`);
   const [listed] = guestsAt(view, vmid);
   if (listed === undefined) throw new InputError(`cluster ${cluster} has no guest with the vmid ${vmid}`);
@@ -141,6 +169,45 @@ async function recordIdentity({ guest, state }: OperationContext, input: Adoptio
     };
   });
   return `${guest.name} is identified by ${known.macs.join(', ') || 'its vmid alone'}`;
+}
+
+/** Removes ProxWarden's marks from a guest that is not a copy after all. Its onboot passes back to the adopted guest. */
+async function release(context: OperationContext, copy: Copy): Promise<string> {
+  const { guest, signal, state } = context;
+  const api = await quorateApi(context, copy.cluster);
+  const { onboot, tags } = await api.guestDetail(copy.node, copy.vmid, { signal });
+  await state.update(({ containers }) => {
+    const record = containers[guest.name];
+    if (record !== undefined) record.onbootOwed ||= onboot;
+  });
+  await setTags(
+    context,
+    api,
+    copy,
+    tags.filter((tag) => tag !== PROXWARDEN_TAG && tag !== RETIRED_TAG),
+  );
+  await editNotes(context, copy, (notes) =>
+    withIdentityNote(withoutLineage(notes), guest.name, NO_IDENTITY_NOTE),
+  );
+  return `${copyName(copy)} is not a copy of ${guest.name}`;
+}
+
+/** The other copies get the note too, because another host trusts it only on a guest that it knows. */
+function identityNoteSteps(input: AdoptionInput, copies: readonly Copy[]): Step[] {
+  const { guest, observation, place } = input;
+  const detail = detailOfCopy(observation, place);
+  if (detail === undefined || guest.mode !== 'protect') return [];
+  const { macs, mismatches } = knownAfterAdoption(input);
+  const before = identityNoteOf(input);
+  const others = new Set([...before.others, ...mismatches.map(vmidKey)]);
+  others.delete(vmidKey(place));
+  const note = { macs: macs.length > detail.macs.length ? macs : [], others: [...others].toSorted() };
+  if (isDeepStrictEqual(note, before)) return [];
+  const run = async (context: OperationContext): Promise<string> => {
+    for (const copy of [place, ...copies]) await writeIdentityNote(context, copy, note);
+    return `recorded in the notes of ${copyName(place)}`;
+  };
+  return [{ name: 'write identity', run }];
 }
 
 /** At no moment do two copies have onboot=1 because of these steps. */

@@ -1,6 +1,10 @@
 /** Follows what an operator has done to a guest: replaced its notes, started an old copy, or reused its vmid. */
+import { parseIdentityNote, withIdentityNote, type IdentityNote } from '../../model/copies/identity-note.ts';
+import { otherVmids } from '../../decide/copies/remember-guest.ts';
+import { stopSource } from './source.ts';
+import type { GuestContext } from '../operation/current-copy.ts';
 import { copiesOf, copyOfClaim, type Copies } from '../../decide/copies/find-copies.ts';
-import { identifyGuest, whyLeftAlone, type Subject } from '../../decide/copies/identity.ts';
+import { identifyGuest, whyLeftAlone, type Place, type Subject } from '../../decide/copies/identity.ts';
 import { missingLine } from '../../decide/copies/lineage-repair.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { listedPlace } from '../../decide/copies/recorded-copies.ts';
@@ -11,12 +15,12 @@ import type { GuestDetail, Observation } from '../../model/cluster/observation.t
 import { composeDescription, DESCRIPTION_MAX, type Lineage } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { StepNote } from '../../model/step-note.ts';
-import { BlockedError } from '../../util/errors.ts';
+import { BlockedError, messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { copyTags } from '../copy/notes.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { setConfig, setTags } from '../operation/read-back.ts';
 import { reconcileAction } from '../operation/reconcile-operation.ts';
-import { quorateApi, type OperationContext } from '../operation/steps.ts';
+import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
 import type { ReconcileFinding } from './finding.ts';
 import { leftoverBlockFinding } from './leftovers.ts';
 
@@ -25,27 +29,82 @@ type Seen = Subject & { readonly observation: Observation };
 export function identityFindings(subject: Seen, copies: Copies): ReconcileFinding[] {
   const found = [
     rivalFinding(subject, copies),
-    lineageFinding(subject, copies),
+    lineageFinding(subject, copies) ?? identityNoteFinding(subject, copies),
     ...foreignBlockFindings(subject, copies),
   ];
   return found.filter((finding) => finding !== null);
 }
 
-/** The stopped current copy must not start with its node while its rival runs. */
+/** The current copy stays stopped while its rival runs, also when its node boots. */
 function rivalFinding(subject: Seen, { current, rival }: Copies): ReconcileFinding | null {
   const { guest, observation } = subject;
   if (current === null || rival?.isCertain !== true || whyLeftAlone(subject, current) !== null) return null;
   const detail = detailOfCopy(observation, current);
-  if (detail?.onboot !== true || detail.lock !== null) return null;
-  const key = copyName(current, guest.cluster);
+  if (detail?.lock !== null) return null;
+  const [key, serving] = [copyName(current, guest.cluster), copyName(rival.copy, guest.cluster)];
+  const steps: Step[] = detail.onboot ? [{ name: 'onboot off', run: (c) => withholdOnboot(c, current) }] : [];
+  if (detail.status === 'running')
+    return {
+      container: guest.name,
+      text: `${key} has started with its node while ${serving} is in service; planned action: stop it immediately`,
+      neverTwo: true,
+      loud: true,
+      act: reconcileAction(guest, `keep ${key} stopped`, [
+        { name: 'stop copy', run: (c, r) => stopSource(c, r, { from: current, hard: true }) },
+        ...steps,
+      ]),
+    };
+  if (steps.length === 0) return null;
   return {
     container: guest.name,
-    text: `${key} is stopped, and ${copyName(rival.copy, guest.cluster)} was started manually; planned action: set onboot=0 on ${guestLabel(current)}`,
+    text: `${key} is stopped, and ${serving} was started again; planned action: set onboot=0 on ${guestLabel(current)}`,
     neverTwo: true,
-    act: reconcileAction(guest, `set onboot=0 on ${key}`, [
-      { name: 'onboot off', run: (c) => withholdOnboot(c, current) },
-    ]),
+    act: reconcileAction(guest, `set onboot=0 on ${key}`, steps),
   };
+}
+
+/** Keeps the identity note up to date. That is no event for an operator, so it is neither an operation nor an alert. */
+function identityNoteFinding(subject: Seen, copies: Copies): ReconcileFinding | null {
+  const { guest, observation } = subject;
+  const { current, problems, pending } = copies;
+  const detail = current === null ? undefined : detailOfCopy(observation, current);
+  if (current === null || detail?.lock !== null || problems.length + pending.length > 0) return null;
+  if (observation.clusters[current.cluster]?.quorate !== true) return null;
+  const note = parseIdentityNote(detail.description, guest.name);
+  const others = otherVmids(subject, copies);
+  if (others.join() === note.others.join()) return null;
+  return {
+    container: guest.name,
+    text: `planned action: record in the notes of ${copyName(current, guest.cluster)} which vmids are not its copies`,
+    async act(context) {
+      try {
+        await writeIdentityNote({ ...context, guest }, current, { ...note, others });
+      } catch (error) {
+        rethrowUnlessStepFailed(error, context.signal);
+        const text = `cannot update the notes of ${guestLabel(current)} (${messageOf(error)}); the next run retries`;
+        context.reporter.report({ kind: 'note', level: 'info', container: guest.name, text });
+      }
+      return true;
+    },
+  };
+}
+
+export function writeIdentityNote(context: GuestContext, place: Place, note: IdentityNote): Promise<void> {
+  return editNotes(context, place, (notes) => withIdentityNote(notes, context.guest.name, note));
+}
+
+/** Fails rather than overwrite a concurrent change. */
+export async function editNotes(
+  context: GuestContext,
+  place: Place,
+  edit: (notes: string) => string,
+): Promise<void> {
+  const api = await quorateApi(context, place.cluster);
+  const { description, digest } = await api.guestDetail(place.node, place.vmid, { signal: context.signal });
+  await setConfig(context, api, place, {
+    description: edit(description),
+    ...(digest === undefined ? {} : { digest }),
+  });
 }
 
 /** Sets onboot=0 on the current copy. Whichever copy is current and running later gets onboot=1 back. */

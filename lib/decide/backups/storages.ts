@@ -155,3 +155,27 @@ export function newerBackupDoubt(guest: ProtectedGuest, copy: Location, seen: Se
     ? null
     : `${listed(unread)} ${unread.length === 1 ? 'is' : 'are'} unreachable and may contain a newer backup`;
 }
+
+/** Names a backup that is newer than `volid`, and lacks only its MAC address. No poll may have seen that change yet. */
+export function newerBackupWithOtherMac(
+  backups: readonly BackupView[],
+  volid: string,
+  macs: readonly string[],
+): string | null {
+  const chosen = backups.find((backup) => backup.volid === volid);
+  if (chosen?.archived == null || macs.length === 0) return null;
+  const { hostname, ips } = chosen.archived;
+  const newer = backups
+    .toSorted((a, b) => b.at - a.at)
+    .find(
+      ({ at, vmid, archived }) =>
+        at > chosen.at &&
+        vmid === chosen.vmid &&
+        archived?.hostname === hostname &&
+        archived.ips.some((ip) => ips.includes(ip)) &&
+        macMismatch(archived.macs, macs) !== null,
+    );
+  return newer === undefined
+    ? null
+    : `the newer ${newer.volid} has the guest's name and address, but is not used because its MAC address differs`;
+}

@@ -1,7 +1,7 @@
 /** Decides what it takes to make a guest that an operator names the current copy, or why that is refused. Pure. */
 import { guestLabel, isSameKind, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
-import type { Observation } from '../../model/cluster/observation.ts';
+import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import { hasDrillLine } from '../../model/copies/drill.ts';
 import type { KnownGuest, Mismatch } from '../../model/copies/known-guest.ts';
 import { lineageMatchesGuest, parseLineage, type Lineage } from '../../model/copies/lineage.ts';
@@ -10,7 +10,14 @@ import type { Inventory } from '../../model/inventory/inventory.ts';
 import { isCopyVmid, isSameLocation, isSameVmid, isVmidOfGuest } from './clusters-and-vmids.ts';
 import { allCopies, type Copies } from './find-copies.ts';
 import { isHalfRestored } from './half-restored.ts';
-import { identifiersOf, identifyGuest, recordedMismatch, type Place, type Subject } from './identity.ts';
+import {
+  identifiersOf,
+  identifyGuest,
+  matchesIdentifiers,
+  recordedMismatch,
+  type Place,
+  type Subject,
+} from './identity.ts';
 import { copyKey, copyName } from './names.ts';
 import { lowestEpochOf } from './next-copy.ts';
 import { lineOf } from './recorded-copies.ts';
@@ -32,7 +39,9 @@ export function adoptionObstacle(
   const what = copyName(place, guest.cluster);
   const detail = detailOfCopy(observation, place);
   const line = detail === undefined ? null : parseLineage(detail.description);
-  const others = allCopies(copies).filter((copy) => !isSameVmid(copy, place));
+  const others = allCopies(copies).filter(
+    (copy) => !isSameVmid(copy, place) && !mistakenCopies(input).includes(copy),
+  );
   const owner =
     line !== null && lineageMatchesGuest(line, place)
       ? line.container
@@ -85,6 +94,42 @@ export function adoptionObstacle(
         why: `${copyName(running, guest.cluster)} is another copy of ${guest.name}, and is running`,
         hint: `run \`${guestCommand(running, 'shutdown')}\` on ${running.node} first, if ${guestLabel(place)} is to replace it`,
       };
+}
+
+function haveAnythingInCommon(a: GuestDetail, b: GuestDetail): boolean {
+  return (
+    (b.macs.length > 0 && matchesIdentifiers(a, b)) ||
+    a.hostname === b.hostname ||
+    a.ips.some((ip) => b.ips.includes(ip))
+  );
+}
+
+/** Whether the guest has neither a copy's vmid, nor an identifier, the name or an address of the protected guest. */
+export function matchesNothing(input: AdoptionInput): boolean {
+  const { guest, observation, copies, record, place } = input;
+  const detail = detailOfCopy(observation, place);
+  if (detail === undefined) return false;
+  const known = identifiersOf(input);
+  const configs = allCopies(copies).flatMap((copy) => detailOfCopy(observation, copy) ?? []);
+  return !(
+    (known.macs.length > 0 && matchesIdentifiers(detail, known)) ||
+    detail.hostname === guest.name ||
+    detail.ips.some((ip) => record?.identity?.ips.includes(ip) === true) ||
+    configs.some((config) => haveAnythingInCommon(detail, config))
+  );
+}
+
+/** The guests whose adoption this one undoes: they were adopted after this guest, and have nothing in common with it. */
+export function mistakenCopies(input: AdoptionInput): Copy[] {
+  const { observation, copies, place } = input;
+  const detail = detailOfCopy(observation, place);
+  if (detail === undefined || matchesNothing(input)) return [];
+  const epoch = allCopies(copies).find((copy) => isSameVmid(copy, place))?.epoch ?? 0;
+  return allCopies(copies).filter((copy) => {
+    const config = detailOfCopy(observation, copy);
+    const isLater = copy.epoch > epoch && lineOf(input, copy)?.adopted !== undefined;
+    return isLater && config !== undefined && !haveAnythingInCommon(detail, config);
+  });
 }
 
 /** Whether the guest needs a new generation. Otherwise it is the current copy already, and only the state changes. */
@@ -152,11 +197,19 @@ export function knownAfterAdoption(input: AdoptionInput): KnownGuest {
   };
   const isSameGuest = found.macs.length > 0 && isSameKind(place, copies.current ?? place);
   const uuid = found.uuid ?? (isSameGuest ? record?.known?.uuid : undefined);
+  const released = mistakenCopies(input).map((copy) => ({
+    cluster: copy.cluster,
+    vmid: copy.vmid,
+    macs: detailOfCopy(observation, copy)?.macs ?? [],
+    readAt: observation.at,
+  }));
+  const earlier = identifiersOf(input).macs.filter((mac) => !released.some(({ macs }) => macs.includes(mac)));
   return {
     ...known,
-    macs: [...new Set([...found.macs, ...(isSameGuest ? identifiersOf(input).macs : [])])],
+    copies: known.copies.filter((copy) => !released.some((other) => isSameVmid(other, copy))),
+    macs: [...new Set([...found.macs, ...(isSameGuest ? earlier : [])])],
     ...(uuid === undefined ? {} : { uuid }),
-    mismatches: [...known.mismatches, ...strayGuests(input, known)]
+    mismatches: [...known.mismatches, ...strayGuests(input, known), ...released]
       .filter((other) => !isSameVmid(other, place))
       .map((other) => ({ ...other, isDismissed: true })),
   };

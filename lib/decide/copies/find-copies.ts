@@ -4,7 +4,7 @@ import { storedKind } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { detailOfCopy, guestsAt, listedAt } from '../../model/cluster/guest-lookup.ts';
-import { identifiersOf, identifyGuest, isRecordOf, type Subject } from './identity.ts';
+import { identifiersOf, identifyGuest, isNotedAsOther, isRecordOf, type Subject } from './identity.ts';
 import { listedPlace, olderRecordedCopies } from './recorded-copies.ts';
 import {
   alteredCopyProblem,
@@ -51,7 +51,7 @@ export interface Copies {
   readonly unread: readonly string[];
   /** Set if only an operator can tell which guest is the protected one. `problems` has its text too. */
   readonly unsettled?: Unsettled;
-  /** The older copy that an operator has started in place of the current one. It is not stopped. */
+  /** The older copy that has served in place of the current one. It is not stopped. */
   readonly rival?: Rival;
   /** Those of `superseded` that have other identifiers now. They need proof, but are left alone. */
   readonly altered?: readonly Copy[];
@@ -185,9 +185,9 @@ function ownVmidOccupant(
   const view = observation.clusters[place.cluster];
   const detail = detailOfCopy(observation, place);
   const isRecorded =
-    record?.known?.isOriginalGone !== true ||
+    (!isNotedAsOther(subject, place) &&
+      (record?.known?.isOriginalGone !== true || (detail !== undefined && isRetired(detail)))) ||
     own.doubt !== null ||
-    (detail !== undefined && isRetired(detail)) ||
     (view !== undefined && findGuard(view, place) !== null);
   const identity = identifyGuest(subject, place, isRecorded);
   return identity === 'lookalike' || identity === 'unrelated' ? null : own;

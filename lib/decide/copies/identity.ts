@@ -3,6 +3,12 @@
  * or the SMBIOS UUID with that guest, and it is on record, in the state or in a lineage line. Neither is enough alone:
  * an operator's test restore has the same MAC addresses, and Proxmox VE gives a free vmid to the next new guest. Pure.
  */
+import {
+  NO_IDENTITY_NOTE,
+  parseIdentityNote,
+  vmidKey,
+  type IdentityNote,
+} from '../../model/copies/identity-note.ts';
 import { guestLabel, isSameKind } from '../../model/cluster/guest-kind.ts';
 import { detailOf, detailOfCopy, detailsAt, guestsAt, listedAt } from '../../model/cluster/guest-lookup.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
@@ -48,15 +54,18 @@ export function identifyGuest(subject: Subject, place: Place, isRecorded: boolea
   const detail = detailOf(view, place);
   const listed = listedAt(view, place);
   const remembered = recordedMismatch(subject.record, place);
-  const altered = remembered?.isDismissed === true ? 'unrelated' : 'altered';
+  const altered = (): Identity => (isDismissed(subject, place) ? 'unrelated' : 'altered');
+  // Its adoption was undone, which this host's state may not know.
+  if (!mayHaveVmid(subject.guest, place.cluster, place.vmid) && isNotedAsOther(subject, place))
+    return 'unrelated';
   if (!isSameKind(detail ?? listed ?? place, place)) return 'unrelated';
   if (detail === undefined)
-    return remembered === undefined ? 'unread' : remembered.isAltered === true ? altered : 'unrelated';
+    return remembered === undefined ? 'unread' : remembered.isAltered === true ? altered() : 'unrelated';
   if (detail.standby !== undefined) return 'standby';
   // A restore writes the config last.
   if (isHalfRestored(detail) || (detail.config.mounts.length === 0 && isRetired(detail))) return 'unread';
   if (matchesIdentifiers(detail, identifiersOf(subject))) return isRecorded ? 'copy' : 'lookalike';
-  return isRecorded && bearsMarks(subject, detail) ? altered : 'unrelated';
+  return isRecorded && bearsMarks(subject, detail) ? altered() : 'unrelated';
 }
 
 /**
@@ -115,28 +124,54 @@ export function matchesIdentifiers(found: Identifiers, known: Identifiers): bool
 }
 
 /**
- * The guest's identifiers, from the inventory and the state. Before the state has any, they are those of the newest
- * copy on one of the guest's vmids, or else those of the original.
+ * The guest's identifiers, from the inventory, the state and the identity note. Before the state has any, they are those
+ * of the reference config.
  */
 export function identifiersOf(subject: Subject): Identifiers {
   const recorded = recordedIdentifiers(subject);
-  if (recorded.macs.length > 0) return recorded;
-  const { guest, observation } = subject;
+  const { macs, uuid } = recorded.macs.length > 0 ? recorded : (referenceConfig(subject) ?? recorded);
+  return { macs: [...new Set([...macs, ...identityNoteOf(subject).macs])], uuid };
+}
+
+/**
+ * The config of the newest copy, or else of the original. Anyone who may edit some guest's notes can write a line, so
+ * that guest must match the record. Without a record, its vmid must be one of the protected guest's.
+ */
+function referenceConfig(subject: Subject): GuestDetail | undefined {
+  const { guest, observation, record } = subject;
+  const recorded = recordedIdentifiers(subject);
+  const last = (isRecordOf(guest, record) ? record?.current : null) ?? guest;
+  const home = observation.clusters[last.cluster];
+  const isVacant = home?.quorate === true && guestsAt(home, last.vmid).length === 0;
   const copies = Object.values(observation.clusters).flatMap((view) =>
-    view.lineages.flatMap(({ node, vmid, line }) => {
-      const { cluster } = view;
-      const isCopy =
-        line.container === guest.name &&
-        line.phase === 'live' &&
-        lineageMatchesGuest(line, { cluster, node, vmid }) &&
-        mayHaveVmid(guest, cluster, vmid);
-      return isCopy ? [{ epoch: line.epoch, detail: detailOf(view, { node, vmid }) }] : [];
-    }),
+    view.lineages
+      .filter(({ line }) => line.container === guest.name && line.phase === 'live')
+      .flatMap(({ node, vmid, line }) => {
+        const place = { cluster: view.cluster, node, vmid };
+        const detail = detailOf(view, place);
+        const isCopy =
+          recorded.macs.length > 0
+            ? isSameVmid(place, last) || (detail !== undefined && matchesIdentifiers(detail, recorded))
+            : mayHaveVmid(guest, view.cluster, vmid) || (isVacant && line.adopted === guest.vmid);
+        return isCopy && lineageMatchesGuest(line, place) ? [{ epoch: line.epoch, detail }] : [];
+      }),
   );
   const [newest] = copies.toSorted((a, b) => b.epoch - a.epoch);
-  const home = observation.clusters[guest.cluster];
-  const source = newest === undefined ? home && detailsAt(home, guest.vmid)[0] : newest.detail;
-  return { macs: source?.macs ?? [], uuid: source?.uuid };
+  return newest === undefined ? home && detailsAt(home, last.vmid)[0] : newest.detail;
+}
+
+export function identityNoteOf(subject: Subject): IdentityNote {
+  const config = referenceConfig(subject);
+  return config === undefined ? NO_IDENTITY_NOTE : parseIdentityNote(config.description, subject.guest.name);
+}
+
+export function isNotedAsOther(subject: Subject, place: Pick<Copy, 'cluster' | 'vmid'>): boolean {
+  return identityNoteOf(subject).others.includes(vmidKey(place));
+}
+
+/** Whether an operator has declared, by adopting another guest, that this partial match is not a copy. */
+export function isDismissed(subject: Subject, place: Pick<Copy, 'cluster' | 'vmid'>): boolean {
+  return recordedMismatch(subject.record, place)?.isDismissed === true || isNotedAsOther(subject, place);
 }
 
 /** The identifiers in the inventory and the state. */
@@ -165,10 +200,11 @@ export function recordedMismatch(
 }
 
 /** Whether a guest has what a new guest on a reused vmid would not have: ProxWarden's marks, or the guest's address. */
-function bearsMarks({ guest, record }: Subject, detail: GuestDetail): boolean {
+function bearsMarks(subject: Subject, detail: GuestDetail): boolean {
+  const { guest, record } = subject;
   const line = parseLineage(detail.description);
   if (line !== null) return line.container === guest.name;
-  const ips = record?.identity?.ips ?? [];
+  const ips = (record?.identity ?? referenceConfig(subject))?.ips ?? [];
   return (
     isRetired(detail) || detail.tags.includes(PROXWARDEN_TAG) || detail.ips.some((ip) => ips.includes(ip))
   );

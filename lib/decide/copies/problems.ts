@@ -21,13 +21,7 @@ import {
   entriesOnCopyVmids,
   isSameLocation,
 } from './clusters-and-vmids.ts';
-import {
-  adoptCommand,
-  identifiersOf,
-  matchesIdentifiers,
-  recordedMismatch,
-  type Subject,
-} from './identity.ts';
+import { adoptCommand, identifiersOf, matchesIdentifiers, isDismissed, type Subject } from './identity.ts';
 import { lowestEpochOf, mayBeLaterCopyVmid } from './next-copy.ts';
 import { copyOfKey } from './names.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
@@ -153,7 +147,7 @@ export function missingLineageProblems(
   found: readonly Copy[],
   { makers, type: ours }: { readonly makers: boolean; readonly type: GuestKind },
 ): string[] {
-  const { guest, observation, record } = subject;
+  const { guest, observation } = subject;
   const { cluster } = view;
   const home = cluster === guest.cluster;
   const there = entriesOnCopyVmids(guest, cluster, view, { at: detailsAt, like: detailsInVmidFamily });
@@ -177,7 +171,7 @@ export function missingLineageProblems(
     // In another cluster any guest may have the original's vmid, so only the MAC addresses identify a copy.
     const known = identifiersOf(subject);
     if (known.macs.length === 0 ? vmid === guest.vmid : !matchesIdentifiers(detail, known)) return [];
-    if (recordedMismatch(record, { cluster, vmid })?.isDismissed === true) return [];
+    if (isDismissed(subject, { cluster, vmid })) return [];
     const [newest] = found.filter(({ phase }) => phase !== 'restored').toSorted((a, b) => b.epoch - a.epoch);
     const next =
       newest !== undefined && detailOfCopy(observation, newest)?.status === 'running'

@@ -1,11 +1,19 @@
 /** Records what a run has learned about a guest's copies and identifiers. Pure. */
+import { vmidKey } from '../../model/copies/identity-note.ts';
 import { storedKind } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { KnownGuest, Mismatch } from '../../model/copies/known-guest.ts';
 import type { Copy } from '../../model/decision.ts';
 import { isSameVmid } from './clusters-and-vmids.ts';
-import type { Copies } from './find-copies.ts';
-import { identifyGuest, isRecordOf, type Subject, recordedMismatch, type Place } from './identity.ts';
+import { allCopies, type Copies } from './find-copies.ts';
+import {
+  identifyGuest,
+  identityNoteOf,
+  isRecordOf,
+  type Subject,
+  recordedMismatch,
+  type Place,
+} from './identity.ts';
 import { lineOf, listedPlace } from './recorded-copies.ts';
 
 const MACS_MAX = 32;
@@ -34,7 +42,9 @@ export function rememberGuest(subject: Subject, copies: Copies): KnownGuest {
   );
   const home = isHomeCounted ? null : listedPlace(subject, { ...guest, ...storedKind(current ?? {}) });
   return {
-    macs: [...new Set([...(detail?.macs ?? []), ...(before?.macs ?? [])])].slice(0, MACS_MAX),
+    macs: [
+      ...new Set([...(detail?.macs ?? []), ...(before?.macs ?? []), ...identityNoteOf(subject).macs]),
+    ].slice(0, MACS_MAX),
     ...(uuid === undefined ? {} : { uuid }),
     copies: [...all.filter((copy) => copy.phase === 'live' && !isSameVmid(copy, guest)), ...unseen],
     ...(line === undefined ? {} : { line }),
@@ -70,4 +80,25 @@ function mismatchAt(subject: Subject, place: Place, isRecorded: boolean): Mismat
       ...(before?.isDismissed === true ? { isDismissed: true } : {}),
     },
   ];
+}
+
+/** The vmids for the identity note: the deleted original's, and those that any host knows not to be copies. */
+export function otherVmids(subject: Subject, copies: Copies): string[] {
+  const { guest, observation, record } = subject;
+  const exists = (key: string): boolean => {
+    const [cluster = '', vmid] = key.split('/');
+    return (
+      observation.clusters[cluster]?.quorate !== true ||
+      listedPlace(subject, { cluster, vmid: Number(vmid) }) !== null
+    );
+  };
+  const others = new Set([
+    ...identityNoteOf(subject).others.filter(exists),
+    ...(record?.known?.mismatches ?? []).filter(({ isDismissed }) => isDismissed === true).map(vmidKey),
+    ...(record?.known?.isOriginalGone === true ? [vmidKey(guest)] : []),
+  ]);
+  // A guest that cannot be read counts as a copy only until it can.
+  for (const copy of allCopies(copies))
+    if (detailOfCopy(observation, copy) !== undefined) others.delete(vmidKey(copy));
+  return [...others].toSorted();
 }

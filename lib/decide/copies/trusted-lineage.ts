@@ -9,13 +9,7 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { lineageMatchesGuest, type Lineage } from '../../model/copies/lineage.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { isSameVmid, mayHaveVmid } from './clusters-and-vmids.ts';
-import {
-  identifiersOf,
-  identifyGuest,
-  matchesIdentifiers,
-  recordedMismatch,
-  type Subject,
-} from './identity.ts';
+import { identifiersOf, identifyGuest, matchesIdentifiers, isDismissed, type Subject } from './identity.ts';
 
 export interface LineageClaim {
   readonly cluster: string;
@@ -44,8 +38,7 @@ export function lineageClaims(
       if (line.container !== guest.name || !lineageMatchesGuest(line, { cluster, node, vmid })) continue;
       const claim = { cluster, node, vmid, type, line };
       const subject = { guest, observation, record: cached };
-      const isDismissed = recordedMismatch(cached, claim)?.isDismissed === true;
-      if (isDismissed && identifyGuest(subject, claim, true) === 'unrelated') continue;
+      if (isDismissed(subject, claim) && identifyGuest(subject, claim, true) === 'unrelated') continue;
       const doubt = all ? null : whyUntrusted(claim, subject);
       if (doubt === null) believed.push(claim);
       else

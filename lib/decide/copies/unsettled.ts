@@ -2,6 +2,9 @@
  * Finds the situations in which only an operator can tell which guest is the protected one. Each is reported with the
  * command that settles it, and blocks every action on the guest until then. Pure.
  */
+import { bootTimeOf } from '../nodes/booting.ts';
+import { findGuard, isHaStartRequested } from './ha-guard.ts';
+import { isRetired } from '../../model/copies/lineage.ts';
 import { isSameKind } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy, guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
@@ -21,6 +24,8 @@ import {
 import { copyName } from './names.ts';
 import { listedPlace } from './recorded-copies.ts';
 
+type Seen = Subject & { readonly observation: Observation };
+
 export interface Unsettled {
   /** What was found, as a sentence. */
   readonly text: string;
@@ -28,7 +33,7 @@ export interface Unsettled {
   readonly next: string;
 }
 
-/** An older copy that an operator has put in service in place of the current one. */
+/** An older copy that has served in place of the current one, so that each has data of its own. */
 export interface Rival {
   readonly copy: Copy;
   /** False: the node's tasks could not be read, so the next run checks again who has started it. */
@@ -48,22 +53,54 @@ export function isInService(subject: Subject, current: Copy): boolean {
   );
 }
 
-/** The rival of the current copy. It remains one, even if stopped, until a copy is adopted or the current one runs. */
-export function findRival(subject: Subject, current: Copy, superseded: readonly Copy[]): Rival | null {
+/** An old copy that has run alone for this long has served clients, whatever has started it. */
+const SERVED_MS = 10 * 60_000;
+
+/** Whether the old copy took the place of the current one before the current one's node booted. */
+export function ranBeforeBoot({ observation }: Seen, old: Copy, current: Copy): boolean {
+  const startedAt = detailOfCopy(observation, old)?.startedAt ?? Infinity;
+  return current.since < startedAt && startedAt < (bootTimeOf(observation, current) ?? 0);
+}
+
+/** Whether an old copy was put in service on purpose, or has been in service for long. */
+function hasServed({ guest, observation }: Seen, old: Copy, current: Copy): boolean {
+  const [view, detail] = [observation.clusters[old.cluster], detailOfCopy(observation, old)];
+  if (view === undefined || detail === undefined) return false;
+  const { start, startedAt = Infinity, lastTask } = detail;
+  // An autostart block turns an operator's start into a request to the HA manager.
+  if (start?.by === 'operator' || isHaStartRequested(findGuard(view, old)?.entry)) return true;
+  if ((detailOfCopy(observation, current)?.startedAt ?? view.at) - startedAt >= SERVED_MS) return true;
+  // No boot starts such a guest. A host that did not know of the current copy has, after a confirmation.
+  const usedAt = detail.startedAt ?? lastTask?.endedAt ?? 0;
+  return (
+    guest.failover.autostart === 'proxwarden' &&
+    !detail.onboot &&
+    !isRetired(detail) &&
+    usedAt > current.since
+  );
+}
+
+/**
+ * The rival of the current copy. It remains one, even if stopped, until a copy is adopted or the current one is started.
+ * A start by its node's boot is nobody's choice, so it does not end a rival that is running.
+ */
+export function findRival(subject: Seen, current: Copy, superseded: readonly Copy[]): Rival | null {
   const { observation, record } = subject;
-  const older = superseded.filter(({ epoch }) => epoch < current.epoch);
-  if (older.length === 0 || isInService(subject, current)) return null;
-  const startedBy = (by: 'operator' | 'unknown'): Copy | undefined =>
-    older.find(
-      (old) =>
-        detailOfCopy(observation, old)?.start?.by === by && identifyGuest(subject, old, true) === 'copy',
-    );
+  const own = detailOfCopy(observation, current);
+  const older = superseded.filter(
+    (old) =>
+      old.epoch < current.epoch &&
+      (!isInService(subject, current) ||
+        (own?.start?.by !== 'operator' && ranBeforeBoot(subject, old, current))),
+  );
+  const intact = older.filter((old) => identifyGuest(subject, old, true) === 'copy');
   const recorded = record?.known?.rival;
   const copy =
-    startedBy('operator') ?? older.find((old) => recorded !== undefined && isSameVmid(old, recorded));
+    intact.find((old) => hasServed(subject, old, current)) ??
+    older.find((old) => recorded !== undefined && isSameVmid(old, recorded));
   if (copy !== undefined) return { copy, isCertain: true };
-  const unsure = detailOfCopy(observation, current)?.status === 'stopped' ? startedBy('unknown') : undefined;
-  return unsure === undefined ? null : { copy: unsure, isCertain: false };
+  const unsure = intact.find((old) => detailOfCopy(observation, old)?.start?.by === 'unknown');
+  return unsure === undefined || own?.status !== 'stopped' ? null : { copy: unsure, isCertain: false };
 }
 
 /** States which data each of the two copies has. The times are absolute, so that the alert is sent only once. */
@@ -78,9 +115,14 @@ export function rivalProblem({ guest, observation }: Subject, current: Copy, { c
     startedAt !== undefined && stoppedAt !== undefined && startedAt < stoppedAt
       ? `. Both copies ran from ${time(startedAt)} to ${time(stoppedAt)} (split-brain)`
       : '';
-  const state = detail?.status === 'stopped' ? 'is stopped' : 'is not known to be running';
+  const state =
+    detail?.status === 'stopped'
+      ? 'is stopped'
+      : detail?.status === 'running'
+        ? 'has started with its node (split-brain)'
+        : 'is not known to be running';
   return {
-    text: `the old copy ${old} was started manually, and the current copy ${newer} ${state}${overlap}. Only ${newer} has the data written from ${time(current.since)}${until}. ${old} has the data from before it was replaced, and what was written since ${startedAt === undefined ? 'its start' : time(startedAt)}. ${guest.name} is not protected until one of them is the current copy again`,
+    text: `the old copy ${old} was started again, and the current copy ${newer} ${state}${overlap}. Only ${newer} has the data written from ${time(current.since)}${until}. ${old} has the data from before it was replaced, and what was written since ${startedAt === undefined ? 'its start' : time(startedAt)}. ${guest.name} is not protected until one of them is the current copy again`,
     next: `to keep ${old}, run ${adoptCommand(guest, copy)}; otherwise stop it and start ${newer}`,
   };
 }
@@ -114,8 +156,14 @@ export function alteredCopyProblem(subject: Subject, current: Copy, old: Copy): 
   const detail = detailOfCopy(observation, old);
   if (detail === undefined || (detail.status !== 'running' && !detail.onboot)) return null;
   if (identifyGuest(subject, old, true) !== 'altered') return null;
+  const own = detailOfCopy(observation, current);
+  const address = detail.ips.find((ip) => own?.ips.includes(ip) === true);
+  const conflict =
+    address !== undefined && detail.status === 'running' && own?.status === 'running'
+      ? `${copyName(old, guest.cluster)} and ${copyName(current, guest.cluster)} are both running with the address ${address} (split-brain); `
+      : '';
   return {
-    text: `the old copy ${whyLeftAlone(subject, old) ?? ''}, so it is left alone; it ${detail.status === 'running' ? 'is running' : 'has onboot=1'}, which blocks a failover of ${guest.name}`,
+    text: `${conflict}the old copy ${whyLeftAlone(subject, old) ?? ''}, so it is left alone; it ${detail.status === 'running' ? 'is running' : 'has onboot=1'}, which blocks a failover of ${guest.name}`,
     next: `stop it and set onboot=0, or run ${adoptCommand(guest, current)} if it is a separate guest now`,
   };
 }

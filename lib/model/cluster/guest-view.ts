@@ -78,7 +78,7 @@ export const GuestDetail = z.object({
     .nullable(),
   /**
    * Who started the running guest, and when. `system`: its node's boot, the HA manager, a backup or ProxWarden. Read
-   * only for an older copy that runs while the current one does not.
+   * only where an older copy may have taken the current one's place.
    */
   start: z.object({ by: z.enum(['operator', 'system', 'unknown']), at: z.number().optional() }).optional(),
   /** A running task that is starting the stopped guest, which may be up at any moment. Absent: not read, or none. */

@@ -39,8 +39,9 @@ import { allCopies } from '../../decide/copies/find-copies.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import { withReadings } from '../../model/cluster/reading.ts';
 
-/** A guest's MACs, addresses and onboot, and the nodes' versions, are read again after this time. */
-const IDENTITY_STALE_MS = 3_600_000;
+/** A guest's MACs, addresses and onboot are read again after this time. Backups with a new MAC are unusable meanwhile. */
+const IDENTITY_STALE_MS = 600_000;
+const VERSIONS_STALE_MS = 3_600_000;
 const STALE_READS_MIN = 10;
 const STALE_READS_RUNS = 30;
 
@@ -236,7 +237,7 @@ async function withPlannedReads(
   if (view.via === null) return { ...view, fences: await readFences(view, unresponsive, state, deps) };
   const isDue = plan.due.some((guest) => clustersOf(guest, state.containers[guest.name]).includes(name));
   // The version determines how an autostart block is set. If one may be needed now, read the version now.
-  const versions = readVersions(view, state.nodeVersions, deps, { staleMs: isDue ? 0 : IDENTITY_STALE_MS });
+  const versions = readVersions(view, state.nodeVersions, deps, { staleMs: isDue ? 0 : VERSIONS_STALE_MS });
   const [detailed, fences, ...readings] = await Promise.all([
     withPlannedGuests(view, plan, deps),
     readFences(view, unresponsive, state, deps),

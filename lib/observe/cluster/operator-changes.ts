@@ -2,7 +2,7 @@
 import { clustersOf } from '../../decide/copies/clusters-and-vmids.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
 import { listedPlace } from '../../decide/copies/recorded-copies.ts';
-import { isInService, successorsToSeek } from '../../decide/copies/unsettled.ts';
+import { isInService, ranBeforeBoot, successorsToSeek } from '../../decide/copies/unsettled.ts';
 import { isHaStartRequested } from '../../decide/copies/ha-guard.ts';
 import { isHaSidOf, isSameKind, isTask } from '../../model/cluster/guest-kind.ts';
 import { detailOf, detailOfCopy } from '../../model/cluster/guest-lookup.ts';
@@ -39,8 +39,9 @@ export async function withOperatorChanges(
     const running = superseded.filter((old) => detailOfCopy(observation, old)?.status === 'running');
     if (current !== null && running.length > 0) {
       await inCluster(current.cluster, (view, d) => withGuestDetails(view, [current], d));
-      for (const old of isInService(subject(), current) ? [] : running)
-        await inCluster(old.cluster, (view, d) => withStart(view, old, d));
+      const hasBooted = running.some((old) => ranBeforeBoot(subject(), old, current));
+      for (const copy of !isInService(subject(), current) ? running : hasBooted ? [...running, current] : [])
+        await inCluster(copy.cluster, (view, d) => withStart(view, copy, d));
     }
     const wanted = successorsToSeek(subject(), current);
     const kind = current ?? record?.current ?? {};

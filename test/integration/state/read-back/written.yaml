@@ -156,3 +156,6 @@
 'start: wait for startup delay': autostart-startup-order
 'reconcile: list disks': failback-own-vmid-node-dies
 'cleanup: release nas:backup/vzdump-qemu-*-*_*_*-*_*_*.vma.zst': unique-volume-vm
+'reconcile: write identity': adopt-mistyped-vmid
+'reconcile: release pve*/*@*': adopt-mistyped-vmid
+'reconcile: stop copy': current-copy-boots-beside-its-rival

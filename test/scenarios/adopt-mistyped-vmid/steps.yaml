@@ -1,0 +1,30 @@
+- default output
+- cron
+- stop 101 by hand
+- run adopt web 110
+- expect exit 2
+- expect said /named photos/
+- answer no
+- run adopt web 110
+- expect no calls
+- run adopt web 110 --yes
+- expect said /proxwarden adopt web 101/
+- cron
+- as b
+- cron
+- as a
+- run adopt web 101
+- expect exit 0
+- expect notes of guest 110 /^$/
+- expect onboot 101 on
+- start 101 by hand
+- cron 2
+- expect exit 0
+- as b
+- cron 2
+- expect exit 0
+- run backup web
+- run cleanup web --now --yes web
+- expect running photos on pve3
+- expect onboot 110 on
+- expect running web on pve1

@@ -1,0 +1,19 @@
+- default output
+- cron
+- kill pve1
+- cron 4
+- stop 1000101 by hand
+- cron
+- plug pve1 on
+- revive pve1
+- wait 50s
+- start 101 by hand
+- wait 20s
+- cron 2
+- expect running web on pve1
+- expect 1 mails of /proxwarden adopt web 101/
+- run adopt web 101
+- cron 2
+- expect running web on pve1
+- expect onboot 101 on
+- expect onboot 1000101 off

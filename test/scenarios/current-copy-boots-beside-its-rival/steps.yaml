@@ -1,0 +1,22 @@
+- default output
+- cron
+- run failover web --planned --to pve2
+- cron
+- kill pve2
+- start 101 by hand
+- cron 2
+- wait 1d
+- two copies may run
+- revive pve2
+- wait 40s
+- expect running web on pve1 pve2
+- cron 2
+- expect running web on pve1
+- expect onboot 1000101 off
+- expect said /proxwarden adopt web 101/
+- stop 101 by hand
+- start 1000101 by hand
+- cron 2
+- run backup web
+- run cleanup web --now --yes web
+- expect copies web 2

@@ -1,0 +1,13 @@
+- default output
+- cron on pve1 pve2, 2 times
+- join
+- the owner replaces the network card of copy 1 of web
+- cron on pve1 pve2
+- join
+- kill pve1
+- as pve2
+- cron 3
+- run adopt web 101
+- expect exit 0
+- run failover --node pve1 --confirm-off pve1 --yes
+- expect running web on pve2

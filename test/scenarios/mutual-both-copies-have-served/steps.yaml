@@ -1,0 +1,29 @@
+- default output
+- cron on pve1 pve2, 2 times
+- join
+- kill pve1
+- as pve2
+- run failover --node pve1 --confirm-off pve1 --yes
+- wait 5m
+- kill pve2
+- revive pve1
+- wait 4m
+- as pve1
+- cron
+- run fence confirm pve2
+- cron 4
+- expect running web on pve1
+- wait 7d
+- cron
+- kill pve1
+- revive pve1
+- revive pve2
+- cron on pve1 pve2, 6 times
+- join
+- expect nothing runs of web
+- expect 1 mails of /proxwarden adopt web 101/
+- as pve2
+- run adopt web 101
+- cron on pve1 pve2, 4 times
+- join
+- expect running web on pve1

@@ -1,0 +1,15 @@
+- default output
+- cron on pve1 pve2, 2 times
+- join
+- the owner replaces the network card of copy 1 of web
+- as pve1
+- run adopt web 101
+- run backup web
+- cron on pve1 pve2, 2 times
+- join
+- kill pve1
+- as pve2
+- cron 3
+- run failover --node pve1 --confirm-off pve1 --yes
+- expect running web on pve2
+- expect not said /backup-of-101.-/

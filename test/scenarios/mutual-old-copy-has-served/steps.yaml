@@ -1,0 +1,34 @@
+- default output
+- cron on pve1 pve2, 2 times
+- join
+- kill pve1
+- as pve2
+- run failover --node pve1 --confirm-off pve1 --yes
+- wait 5m
+- kill pve2
+- revive pve1
+- wait 4m
+- as pve1
+- cron
+- run fence confirm pve2
+- cron 4
+- expect running web on pve1
+- wait 7d
+- cron
+- revive pve2
+- cron on pve1 pve2, 4 times
+- join
+- expect running web on pve1
+- expect 2 mails of /proxwarden adopt web 101/
+- as pve2
+- run cleanup web --yes web
+- expect copies web 2
+- run adopt web 101
+- expect exit 0
+- cron on pve1 pve2, 2 times
+- join
+- expect running web on pve1
+- as pve1
+- run backup web
+- run cleanup web --now --yes web
+- expect copies web 2

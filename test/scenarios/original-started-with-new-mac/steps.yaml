@@ -1,0 +1,13 @@
+- default output
+- cron
+- run failover web --planned --to pve2
+- cron
+- two copies may run
+- api PUT /nodes/pve1/lxc/101/config net0=name=eth0,bridge=vmbr0,hwaddr=BC:24:11:0F:0F:0F,ip=10.0.0.101/24 description=provisioned tags=provisioned
+- start 101 by hand
+- cron
+- expect mail /10.0.0.101 .split-brain/
+- as b
+- cron
+- expect said /10.0.0.101 .split-brain/
+- expect running web on pve2 pve1

@@ -1,0 +1,11 @@
+- default output
+- cron
+- run failover web --planned --yes
+- run cleanup web --now --yes web
+- cron
+- the owner restores for a test copy 1 of web
+- wipe state
+- cron 2
+- run cleanup web --now --yes web
+- expect running test on pve2
+- expect onboot 101 on
