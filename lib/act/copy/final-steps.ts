@@ -8,7 +8,7 @@ import { isRetired } from '../../model/copies/lineage.ts';
 import { standbyVmids } from '../../model/copies/standby.ts';
 import { leaveTestPool } from './leave-pool.ts';
 import { setConfig } from '../operation/read-back.ts';
-import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
+import { NoQuorumError, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { isCopyOfOperation, readCopy } from './restore/restore-once.ts';
 import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import { createBackup } from '../backup/vzdump.ts';
@@ -104,8 +104,8 @@ async function backUpCopy(
     return made.risk === null ? made.volid : warning(made.risk);
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
-    return warning(
-      `the copy has no backup yet (${messageOf(error)}); run \`proxwarden backup ${guest.name}\``,
-    );
+    // That command would fail too, and the unreachable cluster has its own alert.
+    const advice = error instanceof NoQuorumError ? '' : `; run \`proxwarden backup ${guest.name}\``;
+    return warning(`the copy has no backup yet (${messageOf(error)})${advice}`);
   }
 }

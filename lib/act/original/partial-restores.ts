@@ -94,7 +94,7 @@ async function reportLeftoverDisks(context: OperationContext, remains: Abandoned
       ? `the interrupted restore has left disks of ${guestLabel(remains)} that no config refers to; if you need none of their data, run \`${free}\` on ${node}`
       : `the interrupted restore may have left ${listed(await loggedDisks(context, remains)) || 'disks'} on ${node}; before the next failback, run \`pvesm list ${guest.failover.restoreStorage} --vmid ${vmid}\` there, and delete what you do not need with \`pvesm free VOLID\``;
   const title = `${guest.name}: leftover disks on ${node}`;
-  reporter.report({ kind: 'note', level: 'warn', container: guest.name, title, text });
+  reporter.report({ kind: 'note', level: 'warn', container: guest.name, title, text, urgent: true });
   return 'reported';
 }
 

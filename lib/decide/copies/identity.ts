@@ -25,7 +25,9 @@ import { copyName } from './names.ts';
 export interface Subject {
   readonly guest: ProtectedGuest;
   readonly observation: Pick<Observation, 'clusters'>;
-  readonly record: Pick<GuestState, 'current' | 'attempts' | 'identity' | 'known'> | undefined;
+  readonly record:
+    | Pick<GuestState, 'current' | 'attempts' | 'identity' | 'known' | 'configLostAt'>
+    | undefined;
 }
 
 export type Place = Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>;

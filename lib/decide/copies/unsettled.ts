@@ -2,7 +2,6 @@
  * Finds the situations in which only an operator can tell which guest is the protected one. Each is reported with the
  * command that settles it, and blocks every action on the guest until then. Pure.
  */
-import { bootTimeOf } from '../nodes/booting.ts';
 import { findGuard, isHaStartRequested } from './ha-guard.ts';
 import { isRetired } from '../../model/copies/lineage.ts';
 import { isSameKind } from '../../model/cluster/guest-kind.ts';
@@ -59,16 +58,20 @@ const SERVED_MS = 10 * 60_000;
 /** Whether the old copy took the place of the current one before the current one's node booted. */
 export function ranBeforeBoot({ observation }: Seen, old: Copy, current: Copy): boolean {
   const startedAt = detailOfCopy(observation, old)?.startedAt ?? Infinity;
-  return current.since < startedAt && startedAt < (bootTimeOf(observation, current) ?? 0);
+  const view = observation.clusters[current.cluster];
+  const uptime = view?.nodes.find(({ name }) => name === current.node)?.uptimeSeconds ?? 0;
+  return view !== undefined && uptime > 0 && current.since < startedAt && startedAt < view.at - uptime * 1000;
 }
 
 /** Whether an old copy was put in service on purpose, or has been in service for long. */
-function hasServed({ guest, observation }: Seen, old: Copy, current: Copy): boolean {
+function hasServed({ guest, observation, record }: Seen, old: Copy, current: Copy): boolean {
   const [view, detail] = [observation.clusters[old.cluster], detailOfCopy(observation, old)];
   if (view === undefined || detail === undefined) return false;
   const { start, startedAt = Infinity, lastTask } = detail;
   // An autostart block turns an operator's start into a request to the HA manager.
   if (start?.by === 'operator' || isHaStartRequested(findGuard(view, old)?.entry)) return true;
+  // An operator who puts a lost config back has chosen that copy.
+  if (record?.configLostAt !== undefined) return false;
   if ((detailOfCopy(observation, current)?.startedAt ?? view.at) - startedAt >= SERVED_MS) return true;
   // No boot starts such a guest. A host that did not know of the current copy has, after a confirmation.
   const usedAt = detail.startedAt ?? lastTask?.endedAt ?? 0;

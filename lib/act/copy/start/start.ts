@@ -2,7 +2,7 @@
 import { copyKey, copyName } from '../../../decide/copies/names.ts';
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import { parseLineage, withLineage } from '../../../model/copies/lineage.ts';
-import type { Copy, FailoverAction } from '../../../model/decision.ts';
+import type { FailoverAction } from '../../../model/decision.ts';
 import {
   BlockedError,
   FailedError,
@@ -80,6 +80,8 @@ async function startNow(
       prepare: async (to) => {
         await gated.prepare(to);
         await markLive(context, to, copy, action);
+        // A failed write may mean that a node or the quorum has been lost since the proof.
+        if (!(await nameSuccessor(context, copy, action))) await gated.prepare(to);
       },
       issue: (to) => gated.issue(to, () => (sent = true)),
     });
@@ -122,6 +124,7 @@ export async function takeOverStopped(
     const wasStartRequested = hasTakenOver(op);
     try {
       await markLive(context, api, copy, action);
+      await nameSuccessor(context, copy, action);
     } catch (error) {
       if (!wasStartRequested && hasTakenOver(op) && !isResumable(error, context))
         await unmarkLive(context, copy, action);
@@ -167,28 +170,34 @@ async function markLive(
   operations.save(op);
   const description = copyNotes(context, copy, action, { phase: 'live', previous: detail.description });
   await setConfig(context, api, copy, { description });
-  if (action.ownVmid !== undefined) await nameSuccessor(context, action.from, copy);
 }
 
 /**
  * Writes `next` into the source's line. Whoever reads that takes the copy for current, so it must not precede the
  * copy's own line. It only helps hosts with another state until the copy has a backup, so the start waits neither for a
- * locked source nor for an unreachable one.
+ * locked source nor for an unreachable one. Returns false if a request has failed.
  */
-async function nameSuccessor(context: OperationContext, from: Copy, copy: AttemptCopy): Promise<void> {
+async function nameSuccessor(
+  context: OperationContext,
+  copy: AttemptCopy,
+  { from, ownVmid }: FailoverAction,
+): Promise<boolean> {
+  if (ownVmid === undefined) return true;
   const { op, reporter, signal } = context;
   const options = { signal, timeoutMs: SOURCE_TIMEOUT_MS };
   try {
     const api = await quorateApi(context, from.cluster);
     const { description, lock } = await api.guestDetail(from.node, from.vmid, { ...options, statusMs: 0 });
     const line = parseLineage(description);
-    if (line === null || lock !== null) return;
+    if (line === null || lock !== null) return true;
     const named = withLineage(description, { ...line, next: copyKey(copy, from.cluster) });
     await api.setConfig(from.node, from.vmid, { description: named }, options);
+    return true;
   } catch (error) {
     rethrowUnlessStepFailed(error, signal);
     const text = `the notes of ${copyName(from)} do not name its successor: ${messageOf(error)}`;
     reporter.report({ kind: 'note', level: 'info', container: op.container, text });
+    return false;
   }
 }
 

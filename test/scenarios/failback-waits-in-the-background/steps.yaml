@@ -1,0 +1,12 @@
+- default output
+- cron
+- run failover web --planned --to pve2
+- 'before /PUT .nodes.pve1.lxc.101.config/: kill pve1'
+- run failback web
+- cron 4 --detach
+- join
+- expect 1 mails of /proxwarden fence confirm/
+- run fence confirm pve1
+- cron --detach
+- join
+- expect running web on pve2
