@@ -28,11 +28,12 @@ export async function installDeb(t: Context, hosts: readonly string[]): Promise<
   });
   const built = await $`sh ${resolve('scripts/package/deb.sh')} ${directory}`;
   assert.equal(built.failure, null);
+  const since = Math.floor(t.now() / 1000);
   for (const node of hosts) {
     const root = (command: string): Promise<string> => cluster.root(node, command, () => undefined);
     await root(PURGE);
     defer(async () => {
-      log(await root('journalctl -u proxwarden -o short --no-hostname'));
+      log(await root(`journalctl -u proxwarden -o short --no-hostname --since @${since}`));
       await root(PURGE);
     });
     await cluster.upload(node, built.stdout.trim(), PACKAGE);
