@@ -4,7 +4,7 @@ import { parseDocument } from 'yaml';
 import * as z from 'zod';
 import { shellQuote } from '../../../lib/system/sh.ts';
 import { pathOf } from '../cluster.ts';
-import { commandIn, DEFAULT_SETUP, inbox, paste, PATIENT, setUp } from '../default-setup.ts';
+import { commandIn, DEFAULT_SETUP, inbox, paste, setUp } from '../default-setup.ts';
 import type { Guest } from '../guest.ts';
 import { run } from '../on-nodes.ts';
 import { Sequence, type Context } from '../sequence.ts';
@@ -51,9 +51,11 @@ export const wholeNode = new Sequence('whole-node', OPTIONS, async (t) => {
   );
 
   await step('stop the service and its copies', async () => {
-    await t.until('the recovery is announced', () => /recovered/i.test(received()), PATIENT);
+    const all = queues.flatMap(({ guests }) => guests);
+    for (const { name } of all)
+      await t.until(`the failover of ${name} ends`, () => received().includes(`${name} is running on`));
     await paste(t, host, 'systemctl stop proxwarden.timer proxwarden');
-    for (const guest of queues.flatMap(({ guests }) => guests)) {
+    for (const guest of all) {
       await cluster.call('POST', `${pathOf(await guest.expect({}))}/status/stop`);
       await t.until(`${guest.name} is stopped`, () => guest.copies().length === 0);
     }
