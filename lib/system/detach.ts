@@ -4,6 +4,8 @@ import { fstatSync } from 'node:fs';
 import type { Runtime } from '../model/runtime.ts';
 
 const STDERR = 2;
+/** Otherwise V8 may size its heap by the machine's memory, and keep hundreds of megabytes of garbage. */
+const HEAP_FLAGS = ['--max-old-space-size=768', '--max-semi-space-size=16'];
 
 /**
  * Starts this program again in a process that outlives the current one. It has its own session, so it survives when the
@@ -12,8 +14,9 @@ const STDERR = 2;
  */
 export function detachProcess(args: readonly string[], env: Runtime['env']): Promise<void> {
   const log = isLog(STDERR, env) ? STDERR : 'ignore';
+  const words = [...HEAP_FLAGS, ...process.execArgv, process.argv[1] ?? '', ...args];
   return new Promise((resolve, reject) => {
-    const child = spawn(process.execPath, [...process.execArgv, process.argv[1] ?? '', ...args], {
+    const child = spawn(process.execPath, words, {
       detached: true,
       stdio: ['ignore', log, log],
       // A GitHub runner finds the processes to end after a job by this variable (actions/runner#598).

@@ -13,6 +13,8 @@ import { type CommonArgs, directoryFlags } from '../directories.ts';
 import { openEffectiveInventory, withSession, type Session } from '../session.ts';
 
 const HANDOVER_VARIABLE = 'PROXWARDEN_HANDOVER';
+const TAKE_OVER_MS = 15_000;
+const POLL_MS = 100;
 
 const Handover = z.object({ from: Lease, operations: z.array(z.string()), queued: z.array(z.string()) });
 type Handover = z.infer<typeof Handover>;
@@ -46,6 +48,25 @@ export async function handOver(
       `cannot start a background process for ${listed(begun)}: ${messageOf(error)}; the next run retries`,
     ];
   }
+}
+
+/**
+ * Waits until the background process has the operations. If this process exited earlier, the next run could take them for
+ * interrupted, and start a second one.
+ */
+export async function waitForTakeOver(
+  { operations, runtime, signal }: Session,
+  handed: readonly Operation[],
+): Promise<void> {
+  // They are taken in order.
+  const last = handed.at(-1);
+  if (last === undefined) return;
+  for (
+    let waited = 0;
+    waited < TAKE_OVER_MS && sameOwner(operations.load(last.id).lease, last.lease);
+    waited += POLL_MS
+  )
+    await runtime.clock.sleep(POLL_MS, signal);
 }
 
 /** `check-and-failover --worker`: the background process. */

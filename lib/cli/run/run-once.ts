@@ -18,7 +18,7 @@ import {
   sendInventoryAlerts,
 } from '../../tell/notify/send-alerts.ts';
 import type { Session } from '../session.ts';
-import { handOver } from './handover.ts';
+import { handOver, waitForTakeOver } from './handover.ts';
 import { keepHouse, type HousekeepingTask } from './housekeeping.ts';
 
 /** Alerts wait this long for the housekeeping, so that its findings usually share their message. */
@@ -51,6 +51,7 @@ export async function runOnce(
   const housekeeping = (): Promise<string[]> => keepHouse(session, tasks, { result, counted, isFull });
   // A run that polls only some guests knows nothing about the alerts of the others.
   errors.push(...(await (isFull ? notifyAround(session, result, housekeeping) : housekeeping())));
+  await waitForTakeOver(session, operations.setAside);
   return {
     ...result,
     state: session.state.read(),

@@ -77,6 +77,20 @@ test('after the process is killed, one run resumes its operations and its queue'
   await assertEachMovedOnce(stage, { processes: 1 });
 });
 
+test('the next run leaves the operations to a process that is slow to start', async (t) => {
+  const stage = await afterPowerCut(t, { ...SETUP, guests: 1 });
+  let workers = 0;
+  stage.program = async (start) => {
+    if (start.argv.includes('--worker')) {
+      workers += 1;
+      await stage.clock.sleep(5_000);
+    }
+    return here(start);
+  };
+  await play(stage, 'cron --detach', 'run check-and-failover --detach', 'join', 'expect answers web');
+  assert.equal(workers, 1);
+});
+
 test('a queued guest that an operator fails over is not moved again', async (t) => {
   const stage = await afterPowerCut(t);
   await play(stage, 'cron --detach', 'wait 15s', 'run failover web-7 --yes');

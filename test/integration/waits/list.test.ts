@@ -156,6 +156,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
     stop: 'the signal, Ctrl-C, the end of the input',
     tests: ['e2e/init.test.ts'],
   },
+  'lib/cli/run/handover.ts': poll('15 seconds', 'e2e/story.test.ts'),
   'lib/cli/run/run-once.ts': poll('two seconds', SCENARIOS),
   'lib/features/setup/cli/init/pair/standalone-nodes.ts': regular,
   'lib/features/setup/cli/init/inventory-file.ts': regular,
