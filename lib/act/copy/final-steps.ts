@@ -2,7 +2,7 @@
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { stepLabel } from '../../model/step-names.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
-import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
+import { messageOf, PveError, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { runHooks } from '../operation/hooks.ts';
 import { isRetired } from '../../model/copies/lineage.ts';
 import { standbyVmids } from '../../model/copies/standby.ts';
@@ -104,8 +104,10 @@ async function backUpCopy(
     return made.risk === null ? made.volid : warning(made.risk);
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
-    // That command would fail too, and the unreachable cluster has its own alert.
-    const advice = error instanceof NoQuorumError ? '' : `; run \`proxwarden backup ${guest.name}\``;
+    // That command would fail too, and the unreachable node has its own alert.
+    const isUnreachable =
+      error instanceof NoQuorumError || (error instanceof PveError && error.outcome !== 'refused');
+    const advice = isUnreachable ? '' : `; run \`proxwarden backup ${guest.name}\``;
     return warning(`the copy has no backup yet (${messageOf(error)})${advice}`);
   }
 }
