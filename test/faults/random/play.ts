@@ -71,8 +71,8 @@ export async function playStory(
     const lost = truth.canariesLost();
     await carryOut(stage, text);
     await stage.run(stage.settled());
-    stage.check();
     assert.deepEqual(stage.rules.data.violations(), []);
+    stage.check();
     assertReadable(stage.log.recent(), 'the log');
     truth.after(text, before, lost);
     assert.deepEqual(truth.broken, []);
