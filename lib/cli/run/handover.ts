@@ -7,14 +7,13 @@ import type { Decision } from '../../model/decision.ts';
 import { Lease, type Operation } from '../../model/operation.ts';
 import { sameOwner } from '../../state/lock/owner.ts';
 import { EXIT, InputError, LockedError, messageOf, type ExitCode } from '../../util/errors.ts';
+import { pollUntil } from '../../util/poll.ts';
 import { listed } from '../../util/text.ts';
 import type { Invocation } from '../command.ts';
 import { type CommonArgs, directoryFlags } from '../directories.ts';
 import { openEffectiveInventory, withSession, type Session } from '../session.ts';
 
 const HANDOVER_VARIABLE = 'PROXWARDEN_HANDOVER';
-const TAKE_OVER_MS = 15_000;
-const POLL_MS = 100;
 
 const Handover = z.object({ from: Lease, operations: z.array(z.string()), queued: z.array(z.string()) });
 type Handover = z.infer<typeof Handover>;
@@ -61,12 +60,13 @@ export async function waitForTakeOver(
   // They are taken in order.
   const last = handed.at(-1);
   if (last === undefined) return;
-  for (
-    let waited = 0;
-    waited < TAKE_OVER_MS && sameOwner(operations.load(last.id).lease, last.lease);
-    waited += POLL_MS
-  )
-    await runtime.clock.sleep(POLL_MS, signal);
+  await pollUntil(runtime.clock, signal, {
+    what: 'the background process to start',
+    everyMs: 100,
+    limitMs: 15_000,
+    read: () => operations.load(last.id).lease,
+    isDone: (lease) => !sameOwner(lease, last.lease),
+  });
 }
 
 /** `check-and-failover --worker`: the background process. */
