@@ -63,7 +63,7 @@ async function build(work: string): Promise<string> {
     join(root, 'usr/share/man/man1'),
     join(root, 'usr/share/bash-completion/completions'),
   ];
-  await $`npm pack --ignore-scripts --silent --pack-destination ${work}`;
+  await $`npm pack --ignore-scripts --silent --no-update-notifier --pack-destination ${work}`;
   await $`tar -xzf ${work}/proxwarden-*.tgz -C ${work}`;
   await $`mkdir -p ${lib}/inventory ${root}/usr/bin ${man} ${words} ${root}/usr/share/doc`;
 
