@@ -13,6 +13,7 @@ import { probeHost } from '../model/inventory/probe.ts';
 
 import type { NetworkContext } from '../model/state/network-position.ts';
 import type { GuestState } from '../model/state/state.ts';
+import { DAY_MS } from '../util/units.ts';
 
 /** A count out of a total, such as responding canaries or failing guests. */
 export interface Ratio {
@@ -32,7 +33,7 @@ export interface CanaryOptions {
 }
 
 /** How long a survey of the host's network position is valid. It is repeated daily while all nodes are online. */
-const VALID_MS = 7 * 86_400_000;
+const VALID_MS = 7 * DAY_MS;
 
 type ClusterInventory = Pick<Inventory, 'clusters'>;
 

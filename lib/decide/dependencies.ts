@@ -10,6 +10,7 @@ import { startGraceLeftMs } from './health/start-times.ts';
 import { knownOffline } from './health/verdict.ts';
 import { decideInPlace } from './in-place.ts';
 import type { Assessment, DecideInput, GuestCase } from './decision-input.ts';
+import { HOUR_MS, MINUTE_MS } from '../util/units.ts';
 
 /** The guest's dependencies that are protected or observed. */
 export function dependenciesOf(
@@ -61,11 +62,11 @@ export function dependencyGate(guestCase: GuestCase): Gate | null {
 }
 
 /** A service that fails this soon after another guest went down probably depends on that guest. */
-const CORRELATION_WINDOW_MS = 5 * 60_000;
+const CORRELATION_WINDOW_MS = 5 * MINUTE_MS;
 /** The time that a service gets to reconnect after the presumed dependency has recovered. */
-const RECONNECT_MS = 2 * 60_000;
+const RECONNECT_MS = 2 * MINUTE_MS;
 /** After this time an operator must investigate. */
-const MAX_WAIT_MS = 3_600_000;
+const MAX_WAIT_MS = HOUR_MS;
 
 /**
  * The gate for a running service that started to fail when another guest went down (stopped, backed up, moved, or on a

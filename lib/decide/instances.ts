@@ -11,16 +11,16 @@ import { INTERNAL } from '../model/internal.ts';
 import type { Inventory, ProtectedGuest } from '../model/inventory/inventory.ts';
 import { memberName, ownNode, peerOf } from '../model/inventory/mutual.ts';
 import type { GuestState } from '../model/state/state.ts';
-import { formatSince } from '../util/units.ts';
+import { DAY_MS, formatSince, MINUTE_MS } from '../util/units.ts';
 import { allCopies, type Copies } from './copies/find-copies.ts';
 import { fail } from './gate.ts';
 import { isUnreachableStandalone } from './nodes/unreachable-cluster.ts';
 import { freshOffReading } from './proof/evidence.ts';
 
 /** While a guest is down or claimed, its instance renews its line this often, to show that it knows. */
-export const RENEW_MS = 5 * 60_000;
+export const RENEW_MS = 5 * MINUTE_MS;
 /** Otherwise once a day, so that `doctor` notices an instance that no longer runs. */
-export const RENEW_IDLE_MS = 86_400_000;
+export const RENEW_IDLE_MS = DAY_MS;
 const OVERDUE_MS = 3 * RENEW_MS;
 
 export interface InstanceInput {

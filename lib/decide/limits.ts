@@ -6,9 +6,7 @@ import { isProofSufficient, proofOf } from './proof/proof.ts';
 import { pass, fail } from './gate.ts';
 import type { GuestCase } from './decision-input.ts';
 import { counted } from '../util/text.ts';
-
-const HOUR_MS = 3_600_000;
-const DAY_MS = 24 * HOUR_MS;
+import { DAY_MS, HOUR_MS } from '../util/units.ts';
 
 /**
  * The guest's automatic failovers of the last 24 hours. Those with a future time count too: the clock was set back, so

@@ -7,12 +7,13 @@ import { detailOf } from '../model/cluster/guest-lookup.ts';
 import type { Gate } from '../model/decision.ts';
 import { fail, waitGate, pass } from './gate.ts';
 import type { GuestCase } from './decision-input.ts';
+import { HOUR_MS } from '../util/units.ts';
 
 /**
  * A backup that takes longer than this while its guest is down may be hung, perhaps on an unresponsive storage, and
  * raises an alert.
  */
-const HUNG_BACKUP_MS = 3_600_000;
+const HUNG_BACKUP_MS = HOUR_MS;
 
 export function lockGate({
   observation,

@@ -3,8 +3,9 @@ import { createHash } from 'node:crypto';
 import type { Inventory } from '../model/inventory/inventory.ts';
 import type { Decision, Plan, FailoverRequest, StoredDecision } from '../model/decision.ts';
 import { canonicalJson } from '../inventory/digest.ts';
+import { MINUTE_MS } from '../util/units.ts';
 
-const LIFETIME_MS = 30 * 60_000;
+const LIFETIME_MS = 30 * MINUTE_MS;
 
 /** The parts that identify a plan: guest, source, target and backup. Times and latencies are excluded. */
 function planIdentity(decision: StoredDecision): unknown {

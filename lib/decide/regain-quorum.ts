@@ -13,7 +13,7 @@ import type { ClusterView, Observation } from '../model/cluster/observation.ts';
 import type { FenceStatus } from '../model/cluster/fence-status.ts';
 import { labelWithName } from '../model/rehearsal.ts';
 import type { State } from '../model/state/state.ts';
-import { formatAgo } from '../util/units.ts';
+import { DAY_MS, formatAgo } from '../util/units.ts';
 import { nodeInMaintenance, pauseText } from './suspensions.ts';
 import { mayHaveVmid } from './copies/clusters-and-vmids.ts';
 import { canaryRatio, canaryShortfall } from './canaries.ts';
@@ -23,7 +23,7 @@ import { unverifiedFences } from './nodes/verified-fences.ts';
 /** Two machines that booted within this interval are taken to have recovered from the same power cut. */
 const SAME_POWER_CUT_MS = 600_000;
 /** After a longer power cut an operator must investigate: a state that old may have been restored from a backup. */
-const POWER_CUT_MAX_MS = 86_400_000;
+const POWER_CUT_MAX_MS = DAY_MS;
 
 type ClusterRecord = State['clusters'][string];
 

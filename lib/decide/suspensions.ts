@@ -5,7 +5,7 @@
 import type { Inventory } from '../model/inventory/inventory.ts';
 import type { Suspension, GuestState, State } from '../model/state/state.ts';
 import type { Operation } from '../model/operation.ts';
-import { formatAgo, formatUntil } from '../util/units.ts';
+import { DAY_MS, formatAgo, formatUntil } from '../util/units.ts';
 import { fail } from './gate.ts';
 import { apiResponds } from '../model/cluster/node-online.ts';
 import { recordWrongPlugs } from './nodes/wrong-plug.ts';
@@ -30,7 +30,7 @@ type NodeSuspensionInput = Pick<SuspensionInput, 'observation' | 'now'> & {
  * A suspension this old may have been forgotten. It raises an alert, and runs under an indefinite pause no longer count
  * as uneventful.
  */
-export const LONG_SUSPENSION_MS = 86_400_000;
+export const LONG_SUSPENSION_MS = DAY_MS;
 
 /** Whether an indefinite pause has lasted longer than a day, and so may have been forgotten. */
 export function isStalePause(paused: Suspension | null, now: number): boolean {

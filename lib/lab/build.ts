@@ -8,6 +8,7 @@ import { guestsOf, type BackupSpec, type GuestSpec } from './spec.ts';
 import { isPbs } from './storage/types.ts';
 import { archivedConfig } from './storage/archived.ts';
 import type { World } from './world.ts';
+import { DAY_MS } from '../util/units.ts';
 
 const DISK_MIB = 512;
 
@@ -56,7 +57,7 @@ function addGuest(world: World, spec: GuestSpec): void {
   if (world.spec.replicas?.includes(spec.vmid) === true)
     for (const { guest, target } of replicationJobs(world))
       if (guest === spec.vmid) storages.addDisk({ ...volume, node: target });
-  if (spec.running === true) guests.began(spec.node, spec.vmid, '', { at: core.now() - 86_400_000 });
+  if (spec.running === true) guests.began(spec.node, spec.vmid, '', { at: core.now() - DAY_MS });
 }
 
 function containerValues(spec: GuestSpec, disk: string): [string, string][] {

@@ -1,5 +1,6 @@
 import { abortReason } from '../util/clock.ts';
 import type { Clock } from '../util/clock.ts';
+import { DAY_MS } from '../util/units.ts';
 
 interface Timer {
   readonly at: number;
@@ -15,8 +16,6 @@ const QUIET_TURNS = 4;
 
 /** Node's names for operations in its thread pool. Such work counts as running without a `hold`. */
 const POOL_WORK = /^(FSReq|CloseReq|GetAddrInfoReq|GetNameInfoReq|QueryReq|Zlib)/i;
-
-const DAY_MS = 86_400_000;
 
 /**
  * A clock that stands still while work is in progress, and jumps to the next timer when the process is idle. It detects

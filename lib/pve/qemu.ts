@@ -11,9 +11,10 @@ import type { PveReads } from './api.ts';
 import { type TaskListEntry, isSuccessStatus } from './replies/guest.ts';
 import type { GuestStatusReply } from './replies/schemas.ts';
 import type { CallOptions } from './http/transport.ts';
+import { DAY_MS } from '../util/units.ts';
 
 /** How long a backup job may take. */
-const MAX_JOB_MS = 86_400_000;
+const MAX_JOB_MS = DAY_MS;
 const BACKUP_ENDED = /^(?:INFO: Finished|ERROR:) Backup of VM /;
 
 type Reads = Pick<PveReads, 'runningTasks' | 'taskLog'> & {

@@ -9,8 +9,8 @@ import * as z from 'zod';
 import { errnoOf, StateError } from '../util/errors.ts';
 import { createSubdirectory } from '../util/directory.ts';
 import { DurableJson, fileFailure, removeStaleTempFiles } from './durable.ts';
+import { DAY_MS } from '../util/units.ts';
 
-const DAY_MS = 86_400_000;
 /** How many days are kept, today included. */
 export const RETENTION_DAYS = 90;
 /** How many of the newest days are read in full; for older days only each guest's availability is read. */

@@ -15,6 +15,7 @@ import { replaceFile } from '../util/write-file.ts';
 import { CLUSTER_FS, isOnClusterFs, readFromCluster } from './directory/pmxcfs.ts';
 import { describeBadJson } from './json-position.ts';
 import { giveToOwner } from './directory/owner.ts';
+import { HOUR_MS } from '../util/units.ts';
 
 /** A readable reason and the next step for each file system error. */
 const REASONS: Readonly<Record<string, readonly [reason: string, advice: string]>> = {
@@ -105,7 +106,7 @@ export function writeDurable(path: string, text: string | Buffer, beforeReplace?
   }
 }
 
-const ABANDONED_MS = 3_600_000;
+const ABANDONED_MS = HOUR_MS;
 
 /** Removes temp files of writers that were killed more than an hour ago. Throws FailedError. */
 export function removeStaleTempFiles(folder: string, now: number): void {

@@ -6,6 +6,7 @@ import { plainText } from '../util/text.ts';
 import { DurableJson, fileFailure, readText } from './durable.ts';
 import { Operation } from '../model/operation.ts';
 import { createSubdirectory } from '../util/directory.ts';
+import { WEEK_MS } from '../util/units.ts';
 
 export type JournalFile = DurableJson<Operation>;
 
@@ -40,8 +41,6 @@ export function readEndedJournal(file: JournalFile): Operation | null {
     return null;
   }
 }
-
-const WEEK_MS = 7 * 86_400_000;
 
 /**
  * Whether the operation started more than a week ago and has ended. Uses only the file name and one line of the text,

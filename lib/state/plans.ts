@@ -8,11 +8,12 @@ import { BlockedError, errnoOf, InputError, StateError } from '../util/errors.ts
 import { plainText } from '../util/text.ts';
 import { DurableJson, fileFailure } from './durable.ts';
 import { createSubdirectory } from '../util/directory.ts';
+import { DAY_MS } from '../util/units.ts';
 
 /** An id becomes a file name. */
 const PLAN_ID = /^[0-9a-z]{4,64}$/;
 /** Expired plans are kept for a while, so that a late `--plan ID` gets the right message. */
-const RETAIN_EXPIRED_MS = 24 * 3_600_000;
+const RETAIN_EXPIRED_MS = DAY_MS;
 const MAX_PLANS = 100;
 /** See MAX_FUTURE_MS in observation.ts: a plan from the future would be valid for too long. */
 const MAX_FUTURE_MS = 5_000;

@@ -14,13 +14,13 @@ import { writeHeartbeatRecord, readHeartbeatRecord, type HeartbeatRecord } from 
 import { withCertificateHint } from '../system/certificate.ts';
 import { waitingFor } from '../util/waits.ts';
 import { errorInResponse } from './response-errors.ts';
+import { MINUTE_MS } from '../util/units.ts';
 
 const TIMEOUT_MS = 5_000;
 /** healthchecks.io stores this much of a body. */
 const TAIL_BYTES = 10_000;
 const MAX_RESPONSE_LENGTH = 4_096;
 
-const MINUTE_MS = 60_000;
 const MAX_CALLS_PER_MINUTE = 4;
 /** An unchanged result is resent after this time. Under a minute, because cron runs don't end exactly 60 s apart. */
 const RESEND_MS = 45_000;

@@ -1,4 +1,5 @@
 /** Helpers for messages: sanitizing untrusted text, and formatting counts, lists and ages. */
+import { DAY_MS, HOUR_MS } from './units.ts';
 
 /** Escape sequences of terminals: CSI (colours, cursor), OSC (titles, links), and the two-character ones. */
 // oxlint-disable-next-line no-control-regex -- control characters are exactly what is looked for
@@ -75,8 +76,8 @@ export function capitalize(text: string): string {
 /** How long ago or ahead something is, in its largest unit: `3 days`, `1 hour`, `20 minutes`. `ms` is not negative. */
 export function roughSpanText(ms: number): string {
   const units = [
-    ['day', 86_400_000],
-    ['hour', 3_600_000],
+    ['day', DAY_MS],
+    ['hour', HOUR_MS],
     ['minute', 60_000],
   ] as const;
   for (const [unit, size] of units) {

@@ -1,7 +1,12 @@
 /** Converts durations and sizes between human-readable notation and milliseconds or bytes. */
 import { InputError } from './errors.ts';
 
-const MS = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
+export const MINUTE_MS = 60_000;
+export const HOUR_MS = 60 * MINUTE_MS;
+export const DAY_MS = 24 * HOUR_MS;
+export const WEEK_MS = 7 * DAY_MS;
+
+const MS = { ms: 1, s: 1000, m: MINUTE_MS, h: HOUR_MS, d: DAY_MS } as const;
 /** Ten years. More is a typing mistake, and sums of such numbers stay exact. */
 const LONGEST_MS = 3650 * MS.d;
 

@@ -8,7 +8,7 @@ import { dueJob, runningBackupText, type DueJob } from '../../decide/backups/nod
 import { BlockedError, messageOf, PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { Operation } from '../../model/operation.ts';
 import { hasBegun, phaseOf } from '../../model/phase.ts';
-import { formatDuration } from '../../util/units.ts';
+import { formatDuration, HOUR_MS } from '../../util/units.ts';
 import { CancelledError } from '../operation/outcome.ts';
 import { progressOf } from '../operation/progress.ts';
 import { byQueueOrder, holdsQueuePosition } from '../operation/restore-slot.ts';
@@ -20,7 +20,7 @@ const POLL_INTERVAL_MS = 5_000;
 /** How often a waiting move checks that it is still needed. */
 const RECHECK_MS = 60_000;
 /** How long Proxmox VE itself lets a backup wait for another one. */
-const WAIT_MAX_MS = 3 * 3_600_000;
+const WAIT_MAX_MS = 3 * HOUR_MS;
 /** How long a move that is under way waits for a backup that got ahead of it. A frequent job has ended by then. */
 export const SHORT_WAIT_MINUTES = 3;
 

@@ -16,12 +16,13 @@ import type { Operation } from '../../model/operation.ts';
 import { phaseOf } from '../../model/phase.ts';
 import { addTo, groupBy } from '../../util/lists.ts';
 import { listed } from '../../util/text.ts';
+import { MINUTE_MS } from '../../util/units.ts';
 
 /** After this time an uncovered copy is checked again, because the job may have been changed. */
-const RECHECK_MS = 15 * 60_000;
+const RECHECK_MS = 15 * MINUTE_MS;
 
 /** The command for a job must include the copies of all guests that move together, so it waits this long for them. */
-export const MOVE_WAIT_MS = 30 * 60_000;
+export const MOVE_WAIT_MS = 30 * MINUTE_MS;
 
 /**
  * Reads the jobs if a copy is unchecked, was not covered, or was deleted. The advice for all guests is then renewed

@@ -4,14 +4,12 @@ import { knownMacs } from '../../decide/backups/identity.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { BlockedError, messageOf, ProxwardenError, isResumable } from '../../util/errors.ts';
 import { switchesPower } from '../../model/inventory/fence.ts';
-import { formatDuration } from '../../util/units.ts';
+import { formatDuration, HOUR_MS } from '../../util/units.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { ActionRequiredError } from '../operation/outcome.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { fencesOf } from '../../model/cluster/node-key.ts';
 import { shellWord } from '../../util/text.ts';
-
-const HOUR_MS = 3_600_000;
 
 /**
  * Chooses the error to throw after a step on an online source fails: `error` itself if the node has since failed or the

@@ -8,9 +8,10 @@ import { withStorageHosts } from '../../observe/backups/storage-hosts.ts';
 import { messageOf, rethrowUnlessExpected } from '../../util/errors.ts';
 import type { ActContext } from '../operation/context.ts';
 import { findDestinations } from './destination.ts';
+import { MINUTE_MS } from '../../util/units.ts';
 
 /** After a failed attempt. A storage that appears active may hang, so it is not queried in every run. */
-const RETRY_MS = 15 * 60_000;
+const RETRY_MS = 15 * MINUTE_MS;
 
 /**
  * The next guest to back up, recorded as tried; null: none is due. `mayRun`: whether a guest is healthy, and neither

@@ -10,9 +10,10 @@ import { listingNode, type GuestBackups } from './list.ts';
 import type { ActContext } from '../operation/context.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { removeEach, type RemovalResult } from '../operation/batch-removal.ts';
+import { MINUTE_MS } from '../../util/units.ts';
 
 /** Removing even a large file is quick, and a backup server only removes a reference. */
-const REMOVAL_LIMIT_MS = 10 * 60_000;
+const REMOVAL_LIMIT_MS = 10 * MINUTE_MS;
 
 /** Plans which backups to remove, and why the others are kept. Throws BlockedError if the current copy is ambiguous. */
 export function planPrune(

@@ -19,8 +19,7 @@ import { quorateApi, runStep, type OperationContext } from '../operation/steps.t
 import type { StepNote } from '../../model/step-note.ts';
 import { refreshKeptArchives, mayHaveKeptArchives } from './kept-archives.ts';
 import { observeGuestsFresh } from '../operation/observe-fresh.ts';
-
-const DAY_MS = 86_400_000;
+import { DAY_MS } from '../../util/units.ts';
 
 /**
  * Releases, once a day, the backups that are no longer needed. A backup is needed until a failover would choose another

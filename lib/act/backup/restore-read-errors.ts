@@ -9,9 +9,10 @@ import { parseUpid } from '../../pve/replies/upid.ts';
 import { drillJournals, standbyJournals } from '../operation/journals.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { isSameBackup } from '../../model/inventory/backup-storages.ts';
+import { HOUR_MS } from '../../util/units.ts';
 
 /** Within this time a node does not retry a backup that it failed to read. */
-const RECENT_MS = 3_600_000;
+const RECENT_MS = HOUR_MS;
 
 export interface RestoreReadFailure {
   /** Where the restore failed. */

@@ -9,9 +9,10 @@ import { runStep, type OperationContext } from '../operation/steps.ts';
 import { chooseOlderBackup, listAround } from './older-backup.ts';
 import { keepInsteadOfDamaged } from './pre-outage.ts';
 import { protectBackup, releaseReplacedBackup } from './protect.ts';
+import { MINUTE_MS } from '../../util/units.ts';
 
 /** The guest stays down during the search, and each try is a full restore. No new one starts after this time. */
-const SEARCH_BACK_MS = 30 * 60_000;
+const SEARCH_BACK_MS = 30 * MINUTE_MS;
 
 /**
  * Called after a successful restore. Returns whether the copy is to be replaced from a newer backup that the search has

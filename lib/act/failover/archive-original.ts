@@ -20,7 +20,7 @@ import {
   rethrowUnlessRequestFailed,
   rethrowUnlessStepFailed,
 } from '../../util/errors.ts';
-import { formatDuration } from '../../util/units.ts';
+import { formatDuration, MINUTE_MS } from '../../util/units.ts';
 import { pollUntil } from '../../util/poll.ts';
 import { createBackup } from '../backup/vzdump.ts';
 import { buildRestoreCall, usbOverrides } from '../copy/restore/restore-call.ts';
@@ -34,7 +34,7 @@ import { listBackupsOf, reusableArchive, testRecord } from '../copy/original-fac
 import { backupOmissions } from '../../decide/target/omissions.ts';
 
 /** How long a backup server gets to verify a new snapshot, if there is no space for a test restore. */
-const SERVER_VERIFICATION_MS = 15 * 60_000;
+const SERVER_VERIFICATION_MS = 15 * MINUTE_MS;
 const POLL_INTERVAL_MS = 15_000;
 /** The current copy's node counts as failed after not responding for this long. */
 const SOURCE_SILENCE_MS = 45_000;

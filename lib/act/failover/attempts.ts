@@ -12,7 +12,7 @@ import {
 } from '../../util/errors.ts';
 import type { Operation } from '../../model/operation.ts';
 import { closeAttempt, failAttempt, hasRequestedStart, phaseOf, hasTakenOver } from '../../model/phase.ts';
-import { formatDuration } from '../../util/units.ts';
+import { formatDuration, MINUTE_MS } from '../../util/units.ts';
 import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import { restoreCopy } from '../copy/restore/restore.ts';
 import { startCopy, takeOverStopped } from '../copy/start/start.ts';
@@ -235,7 +235,7 @@ async function runAttempt(
 }
 
 /** A copy that has run this much longer than its verification time may have served clients. */
-const UNATTENDED_MS = 10 * 60_000;
+const UNATTENDED_MS = 10 * MINUTE_MS;
 
 /** How long a copy has run unverified with no ProxWarden host watching; null if that time is within the limit. */
 function unverifiedRuntimeMs({ op, guest, runtime }: OperationContext, copy: AttemptCopy): number | null {

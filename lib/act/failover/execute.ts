@@ -18,7 +18,7 @@ import { hasOnlyStatusCheck } from '../../model/inventory/status-only-check.ts';
 import { emptyGuestState } from '../../model/state/empty-state.ts';
 import { type Operation, dataOf } from '../../model/operation.ts';
 import { describeOwner } from '../../state/lock/owner.ts';
-import { formatAgo } from '../../util/units.ts';
+import { formatAgo, HOUR_MS } from '../../util/units.ts';
 import { guestFromJournal } from '../operation/journal-guest.ts';
 import type { ActContext } from '../operation/context.ts';
 import { operationAgeMs, recordWait } from '../operation/age.ts';
@@ -41,7 +41,7 @@ import { releaseClaim, whyOvertaken } from '../operation/claim.ts';
 import { withPinnedFiles } from '../../inventory/pin-files.ts';
 
 /** An older operation ends as `error` when resumed, because too much may have changed, unless it has succeeded. */
-const RESUME_LIMIT_MS = 2 * 3_600_000;
+const RESUME_LIMIT_MS = 2 * HOUR_MS;
 
 /** A decision to execute. */
 export interface BeginOptions {

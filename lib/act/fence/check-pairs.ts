@@ -14,9 +14,10 @@ import { ONBOOT_DELAY_SECONDS } from '../../model/cluster/onboot-delay.ts';
 import type { PairCheck } from '../../model/cluster/pair.ts';
 import { checkPairMember } from '../../observe/nodes/pair.ts';
 import type { ActContext } from '../operation/context.ts';
+import { MINUTE_MS } from '../../util/units.ts';
 
 /** A repaired firewall, privilege or plug setting counts after this time. */
-const RETRY_MS = 5 * 60_000;
+const RETRY_MS = 5 * MINUTE_MS;
 
 export async function checkPairs(context: ActContext, { clusters }: Observation): Promise<void> {
   const { inventory, runtime, state } = context;

@@ -4,9 +4,10 @@
  */
 import type { Operation } from '../../model/operation.ts';
 import { ARCHIVE_STEPS } from '../../model/copies/kept-archive.ts';
+import { HOUR_MS, MINUTE_MS } from '../../util/units.ts';
 
 /** If runs are further apart than this, it is unknown whether the operation had to wait for the whole gap. */
-const GAP_MS = 15 * 60_000;
+const GAP_MS = 15 * MINUTE_MS;
 
 /** Records that the operation has only waited since the last such record, or since this run resumed it (`begunAt`). */
 export function recordWait({ steps, data }: Waiting, begunAt: number, now: number): void {
@@ -30,7 +31,7 @@ interface Waiting {
 }
 
 /** How long an unfinished step of an archive may still be running its task. */
-const ARCHIVE_STEP_MS = 4 * 3_600_000;
+const ARCHIVE_STEP_MS = 4 * HOUR_MS;
 
 /**
  * The time (ms) between `from` and `until` that steps spent waiting for a slot, another backup or other guests, or

@@ -3,11 +3,11 @@ import { setMaxListeners } from 'node:events';
 import { DeadlineError, withDeadline } from '../../util/clock.ts';
 import { FailedError } from '../../util/errors.ts';
 import { createTimeoutCache } from '../../observe/checks/timeout-cache.ts';
-import { formatDuration } from '../../util/units.ts';
+import { formatDuration, MINUTE_MS } from '../../util/units.ts';
 import type { OperationContext } from './steps.ts';
 
 /** Enough time to stop and delete a large guest on a busy node. */
-const LIMIT_MS = 30 * 60_000;
+const LIMIT_MS = 30 * MINUTE_MS;
 
 /**
  * Runs `work` with a separate signal that aborts after `limitMs`. The command's signal may already be aborted, which

@@ -3,14 +3,14 @@ import { mayBeBackupLock } from '../../model/cluster/backup-lock.ts';
 import { guestLabel, type GuestKind } from '../../model/cluster/guest-kind.ts';
 import type { Operation } from '../../model/operation.ts';
 import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
-import { formatDuration } from '../../util/units.ts';
+import { formatDuration, MINUTE_MS } from '../../util/units.ts';
 import { waitingFor } from '../../util/waits.ts';
 import type { ActContext } from './context.ts';
 
 const POLL_INTERVAL_MS = 2_000;
 /** A failover gains nothing by giving up, because its rollback needs the lock too. */
-const FAILOVER_WAIT_MS = 30 * 60_000;
-const WAIT_MS = 3 * 60_000;
+const FAILOVER_WAIT_MS = 30 * MINUTE_MS;
+const WAIT_MS = 3 * MINUTE_MS;
 
 export type LockContext = ActContext & { readonly op?: Operation };
 

@@ -4,9 +4,10 @@ import { livenessOf } from '../../state/lock/owner.ts';
 import type { ActContext } from './context.ts';
 import { pollUntil } from '../../util/poll.ts';
 import { refuseBusy } from './running.ts';
+import { HOUR_MS } from '../../util/units.ts';
 
 const POLL_INTERVAL_MS = 2_000;
-const WAIT_MAX_MS = 3 * 3_600_000;
+const WAIT_MAX_MS = 3 * HOUR_MS;
 
 function isBackingUp({ kind, steps }: Operation): boolean {
   return kind === 'backup' || kind === 'prune' || steps.some(({ name }) => name === 'backup copy');

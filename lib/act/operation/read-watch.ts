@@ -9,13 +9,13 @@ import type { Observation } from '../../model/cluster/observation.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import { hasRequestedStart } from '../../model/phase.ts';
 import { BlockedError } from '../../util/errors.ts';
-import { formatDuration } from '../../util/units.ts';
+import { formatDuration, MINUTE_MS } from '../../util/units.ts';
 import { waitingFor } from '../../util/waits.ts';
 import type { ActContext } from './context.ts';
 import { failoverNodeCommand } from '../../decide/nodes/failover-advice.ts';
 
 /** The remaining nodes are slow just when one has failed, so a confirmed failover repeats its reads for this long. */
-export const REPEAT_LIMIT_MS = 30 * 60_000;
+export const REPEAT_LIMIT_MS = 30 * MINUTE_MS;
 const REPEAT_DELAY_MS = 2_000;
 
 /** Ends a request, however slow the reads are. */

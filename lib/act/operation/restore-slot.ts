@@ -14,7 +14,7 @@ import {
 import { LockedError, DeferredError } from '../../util/errors.ts';
 import type { Operation } from '../../model/operation.ts';
 import { sameOwner } from '../../state/lock/owner.ts';
-import { formatDuration } from '../../util/units.ts';
+import { formatDuration, HOUR_MS } from '../../util/units.ts';
 import type { ActContext } from './context.ts';
 import { runStep, type OperationContext } from './steps.ts';
 import { CancelledError } from './outcome.ts';
@@ -30,7 +30,7 @@ const OWN_POLL_MS = 30_000;
 /** How often a waiting failover checks that it is still needed. Matches the cron interval. */
 const RECHECK_MS = 60_000;
 /** After this time the failover is cancelled and decided again. */
-const WAIT_MAX_MS = 3_600_000;
+const WAIT_MAX_MS = HOUR_MS;
 
 /** An operation that no process has executed for this long is not merely being handed over. */
 const UNOWNED_AFTER_MS = 10_000;

@@ -24,9 +24,10 @@ import { retryWhileConfigLocked } from './config-lock.ts';
 import { pollForEffect } from './read-back.ts';
 import { quorateApi, type OperationContext } from './steps.ts';
 import { watchBackupStorage } from './backup-storage-watch.ts';
+import { HOUR_MS } from '../../util/units.ts';
 
 /** Long enough to restore a large guest. The separate limit on resuming an operation is two hours. */
-const TASK_LIMIT_MS = 4 * 3_600_000;
+const TASK_LIMIT_MS = 4 * HOUR_MS;
 
 export interface TaskRequest {
   readonly cluster: string;

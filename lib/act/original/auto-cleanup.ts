@@ -2,7 +2,7 @@
 import { removableEntries, type CleanupPlan } from '../../decide/leftovers/cleanup.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { volumeBytes } from '../../model/cluster/guest-config.ts';
-import { formatSize } from '../../util/units.ts';
+import { DAY_MS, formatSize } from '../../util/units.ts';
 import { LockedError, messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -13,7 +13,6 @@ import { copiesOf } from '../../decide/copies/find-copies.ts';
 import { staysStopped } from '../../decide/copies/old-copies.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 
-const DAY_MS = 86_400_000;
 const REMINDER_INTERVAL_MS = 30 * DAY_MS;
 
 /**

@@ -8,9 +8,10 @@ import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { readHistory } from '../copy/unique-data.ts';
 import type { ActContext } from '../operation/context.ts';
 import type { LeftoverInput } from '../../decide/leftovers/cleanup.ts';
+import { HOUR_MS } from '../../util/units.ts';
 
 /** A node keeps at least 500 tasks, which ten five-minute jobs create in this time. */
-const INTERVAL_MS = 4 * 3_600_000;
+const INTERVAL_MS = 4 * HOUR_MS;
 
 /** Handles one guest per run. */
 export async function recordDueHandovers(context: ActContext, observation: Observation): Promise<void> {

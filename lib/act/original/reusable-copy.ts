@@ -12,9 +12,10 @@ import { removeReusableCopy } from '../copy/reusable.ts';
 import type { ActContext } from '../operation/context.ts';
 import { reconcileAction } from '../operation/reconcile-operation.ts';
 import type { ReconcileFinding } from './finding.ts';
+import { DAY_MS } from '../../util/units.ts';
 
 /** For this long, deletion is left to the host that restored the copy. It will do so unless it has lost its state. */
-const OTHER_HOST_GRACE_MS = 86_400_000;
+const OTHER_HOST_GRACE_MS = DAY_MS;
 
 /** Null if the copy may still be needed, its node is not responding, or another ProxWarden host must delete it. */
 export function reusableCopyFinding(

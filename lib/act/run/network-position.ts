@@ -10,8 +10,8 @@ import type { ClusterView, Observation } from '../../model/cluster/observation.t
 import type { NetworkPosition } from '../../model/state/network-position.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { ActContext } from '../operation/context.ts';
+import { DAY_MS } from '../../util/units.ts';
 
-const DAY_MS = 86_400_000;
 const PARALLEL_REQUESTS = 8;
 /** Larger clusters are not checked. Their operators can configure a canary in the local network. */
 const GUESTS_MAX = 300;

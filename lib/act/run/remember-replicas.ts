@@ -5,9 +5,10 @@ import type { Observation } from '../../model/cluster/observation.ts';
 import { mayReplicate, type Replica } from '../../model/cluster/replication.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { ActContext } from '../operation/context.ts';
+import { MINUTE_MS } from '../../util/units.ts';
 
 /** The time between two reads of a node with replicas, and of one without. */
-const INTERVAL_MS = { withReplicas: 10 * 60_000, without: 60 * 60_000 } as const;
+const INTERVAL_MS = { withReplicas: 10 * MINUTE_MS, without: 60 * MINUTE_MS } as const;
 
 /** Reads the nodes that are due. Only nodes with a ZFS storage and a protected guest are queried. */
 export async function rememberReplicas(context: ActContext, observation: Observation): Promise<void> {

@@ -28,7 +28,7 @@ import type { Inventory } from '../../model/inventory/inventory.ts';
 import { emptyGuestState } from '../../model/state/empty-state.ts';
 import type { State } from '../../model/state/state.ts';
 import { thisProcess } from '../../state/lock/owner.ts';
-import { formatSince } from '../../util/units.ts';
+import { formatSince, WEEK_MS } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
 import { recordNetworkPosition } from './network-position.ts';
 import {
@@ -44,7 +44,6 @@ import { isAlreadyCounted } from '../../decide/health/check-intervals.ts';
 
 /** An alert is sent when the health of all guests has been inconclusive for this long. */
 const INCONCLUSIVE_ALERT_MS = 600_000;
-const WEEK_MS = 7 * 86_400_000;
 
 /** Applies an observation to the state. `count: false` (a manual check) refreshes the caches but not the counts. */
 export async function applyObservation(

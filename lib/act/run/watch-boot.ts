@@ -15,7 +15,7 @@ import { pingNode } from '../../observe/nodes/node-ping.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { listed } from '../../util/text.ts';
-import { formatDuration } from '../../util/units.ts';
+import { formatDuration, MINUTE_MS } from '../../util/units.ts';
 import { hostIn } from '../../util/url.ts';
 import type { ActContext } from '../operation/context.ts';
 import { observeGuestsFresh } from '../operation/observe-fresh.ts';
@@ -31,7 +31,7 @@ const RETRY_MS = 10_000;
 /** The start delay begins once the node's network is up. The last 25 s are reserved for a final poll and the plug. */
 const CUT_AFTER_MS = ONBOOT_DELAY_SECONDS * 1000 - 25_000;
 /** Covers a long self-test and a file system check. */
-const WATCH_MS = 15 * 60_000;
+const WATCH_MS = 15 * MINUTE_MS;
 /** A node reports its boot time to within two seconds. */
 const BOOT_TIME_ERROR_MS = 2_000;
 

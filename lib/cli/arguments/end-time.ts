@@ -1,9 +1,7 @@
 /** Parses the end of a pause or maintenance: `--for 2h`, `--until 06:00`. */
 import { InputError } from '../../util/errors.ts';
 import { plainText } from '../../util/text.ts';
-import { parseDuration } from '../../util/units.ts';
-
-const DAY_MS = 86_400_000;
+import { DAY_MS, parseDuration } from '../../util/units.ts';
 
 export interface EndFlags {
   readonly for?: string | undefined;

@@ -21,9 +21,10 @@ import { confirmAtTerminal, isActionable, planLine, type MoveArgs } from './move
 import { printOut, printOutcome } from '../terminal/print.ts';
 import type { Session } from '../session.ts';
 import { blockingGate } from '../../decide/gate.ts';
+import { HOUR_MS } from '../../util/units.ts';
 
 /** Another run may be restoring. The command waits no longer than an operation would. */
-const MAX_WAIT_MS = 3_600_000;
+const MAX_WAIT_MS = HOUR_MS;
 
 interface MoveResult {
   readonly container: string;

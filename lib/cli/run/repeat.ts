@@ -10,8 +10,9 @@ import {
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { waitingFor } from '../../util/waits.ts';
 import { parseDurationFlag } from '../arguments/end-time.ts';
+import { HOUR_MS } from '../../util/units.ts';
 
-const MAX_DURATION_MS = 3_600_000;
+const MAX_DURATION_MS = HOUR_MS;
 
 export interface RepeatSchedule {
   readonly forMs: number;

@@ -1,6 +1,6 @@
 /** Chooses the backup to restore, and explains why the others are rejected. Pure. Rule 7: the right backup. */
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { formatDuration } from '../../util/units.ts';
+import { formatDuration, HOUR_MS } from '../../util/units.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import type { Copy } from '../../model/decision.ts';
 import { clustersOf } from '../copies/clusters-and-vmids.ts';
@@ -20,8 +20,7 @@ import { shellWord } from '../../util/text.ts';
 /** The clocks of the host and the cluster may differ by this much before a backup counts as from the future. */
 export const CLOCK_SLACK_MS = 60_000;
 /** If a copy has been unreachable for less than this, its backup's age is close enough to the data loss. */
-const MENTION_SILENCE_AFTER_MS = 3_600_000;
-const HOUR_MS = 3_600_000;
+const MENTION_SILENCE_AFTER_MS = HOUR_MS;
 const REJECTIONS_SHOWN = 3;
 
 export interface BackupRules {

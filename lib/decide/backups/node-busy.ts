@@ -6,8 +6,8 @@ import type { Gate, Copy, FailoverRequest } from '../../model/decision.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { BackupJob } from '../../model/cluster/storage.ts';
 import { waitGate, pass } from '../gate.ts';
+import { MINUTE_MS } from '../../util/units.ts';
 
-const MINUTE_MS = 60_000;
 /** The time from the start of a move to the start of its backup, for a guest that shuts down promptly. */
 const MOVE_LEAD_MS = MINUTE_MS;
 /** Proxmox VE starts a job up to this long after its minute (measured: 1 to 15 s). */

@@ -7,10 +7,10 @@ import type { BackupView } from '../../model/cluster/storage.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
 import { chooseBackup, type BackupRules } from './choose.ts';
 import { createdAtByHostClock } from './clocks.ts';
+import { DAY_MS, MINUTE_MS } from '../../util/units.ts';
 
-const DAY_MS = 86_400_000;
 /** If the last passed check is older than this, too much would be lost by distrusting all backups since. */
-const CHECK_GAP_MAX_MS = 5 * 60_000;
+const CHECK_GAP_MAX_MS = 5 * MINUTE_MS;
 
 /**
  * The time before which backups are free of the current fault; null: the guest is not failing. A service may break at any

@@ -9,6 +9,7 @@ import { parseBackupNotes } from './notes.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
 import { identifyBackup, type BackupOwnerRules } from './identity.ts';
 import { groupBy } from '../../util/lists.ts';
+import { DAY_MS, HOUR_MS } from '../../util/units.ts';
 
 export interface PruneRules extends BackupOwnerRules {
   readonly keep: RetentionPolicy;
@@ -123,9 +124,6 @@ function exemptionReason(
   const ours = notes !== null && notes.container === rules.guest.name && notes.epoch === whose.epoch;
   return ours || rules.all ? null : NOT_OURS;
 }
-
-const HOUR_MS = 3_600_000;
-const DAY_MS = 24 * HOUR_MS;
 
 /** The periods of PVE's `prune-backups`, in the order in which it applies them. Times are UTC, as in all our output. */
 const PERIODS: readonly (readonly [keyof RetentionPolicy, (at: number) => number | string])[] = [

@@ -5,8 +5,8 @@
 import { isHaSidOf } from '../../model/cluster/guest-kind.ts';
 import type { CachedCopy } from '../../model/state/state.ts';
 import type { ClusterView, GuestView } from '../../model/cluster/observation.ts';
+import { MINUTE_MS } from '../../util/units.ts';
 
-const MINUTE_MS = 60_000;
 /** Copies are read again after 30 to 60 minutes, staggered by vmid. */
 const MIN_CACHE_MINUTES = 30;
 

@@ -10,7 +10,7 @@ import type { Observation } from '../../model/cluster/observation.ts';
 import { isNodeOnline } from '../../model/cluster/node-online.ts';
 import { isDrillVmid } from '../../model/copies/drill.ts';
 import type { Copy } from '../../model/decision.ts';
-import { formatStamp } from '../../util/units.ts';
+import { formatStamp, MINUTE_MS } from '../../util/units.ts';
 import { clustersOf, isCopyVmid, isSameVmid } from './clusters-and-vmids.ts';
 import {
   adoptCommand,
@@ -53,7 +53,7 @@ export function isInService(subject: Subject, current: Copy): boolean {
 }
 
 /** An old copy that has run alone for this long has served clients, whatever has started it. */
-const SERVED_MS = 10 * 60_000;
+const SERVED_MS = 10 * MINUTE_MS;
 
 /** Whether the old copy took the place of the current one before the current one's node booted. */
 export function ranBeforeBoot({ observation }: Seen, old: Copy, current: Copy): boolean {

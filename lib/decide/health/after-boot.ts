@@ -6,9 +6,10 @@ import type { GuestState } from '../../model/state/state.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import { bootTimeOf } from '../nodes/booting.ts';
+import { DAY_MS } from '../../util/units.ts';
 
 /** A guest that has stayed stopped for this long after a boot is not expected to start anymore. */
-const RECENT_BOOT_MS = 86_400_000;
+const RECENT_BOOT_MS = DAY_MS;
 
 /** The time of the boot, if the copy is stopped and has not been created, started or stopped since; otherwise null. */
 export function unusedSinceBoot(

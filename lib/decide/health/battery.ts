@@ -3,9 +3,9 @@
  * reports lost contact. So the last reported status stays valid for as long as a battery lasts. Pure.
  */
 import type { ProbeResult } from '../../model/cluster/observation.ts';
-import { formatAgo } from '../../util/units.ts';
+import { formatAgo, HOUR_MS } from '../../util/units.ts';
 
-const BATTERY_MS = 3_600_000;
+const BATTERY_MS = HOUR_MS;
 
 /** When each UPS last reported being on battery (epoch ms), keyed by the canary that queries it. */
 export type OnBatteryTimes = Readonly<Record<string, number>>;

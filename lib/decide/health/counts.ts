@@ -9,6 +9,7 @@ import { startGraceLeftMs } from './start-times.ts';
 import { countLifetimeMs } from './poll-rate.ts';
 import type { Verdict } from '../../model/decision.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
+import { DAY_MS } from '../../util/units.ts';
 
 interface CountContext {
   /** The guest is in maintenance, so its failures don't count. */
@@ -161,8 +162,6 @@ function manualStopOf(previous: GuestState, verdict: Verdict, now: number): Manu
     stoppedToldAt: before === null ? now : Math.min(stoppedToldAt ?? now, now),
   };
 }
-
-const DAY_MS = 86_400_000;
 
 /** Whether the daily reminder that the guest is manually stopped is due. A clock that was set back restarts the day. */
 export function isStopReminderDue(

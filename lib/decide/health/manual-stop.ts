@@ -6,9 +6,10 @@ import { isGuardInPlace, hasGuardComment } from '../copies/ha-guard.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy, Verdict } from '../../model/decision.ts';
 import { isStopTask, lastListedTask, stoppedWithNode, type NodeStopInput } from '../nodes/shutdown.ts';
+import { MINUTE_MS } from '../../util/units.ts';
 
 /** The clocks of the nodes and this host may differ, and a service still responds while it shuts down. */
-const SHUTDOWN_SLACK_MS = 5 * 60_000;
+const SHUTDOWN_SLACK_MS = 5 * MINUTE_MS;
 
 /** Identifies the manually stopped copy in the state. The node is omitted, since a stopped copy can be migrated. */
 export function stoppedCopyKey({ cluster, vmid, epoch }: Copy): string {

@@ -11,11 +11,10 @@ import { detailOf, listedAt } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Outage } from '../../model/state/outage.ts';
 import type { GuestState } from '../../model/state/state.ts';
-import { formatDuration } from '../../util/units.ts';
+import { formatDuration, HOUR_MS } from '../../util/units.ts';
 import { respondsWithError } from './responses.ts';
 import { countLifetimeMs } from './poll-rate.ts';
 
-const HOUR_MS = 3_600_000;
 /** An alert is sent after this many outages, with this total duration, within an hour. */
 const ALERT_THRESHOLD = { times: 3, ms: 300_000 };
 /** At this threshold the guest may be moved. */

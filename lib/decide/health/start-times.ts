@@ -5,11 +5,12 @@ import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { StartHistory } from '../../model/state/start-history.ts';
 import type { GuestState } from '../../model/state/state.ts';
+import { MINUTE_MS } from '../../util/units.ts';
 
 /** The number of recorded starts. */
 const HISTORY_LENGTH = 5;
 /** The upper limit of the time allowed for a start. */
-const MAX_START_MS = 15 * 60_000;
+const MAX_START_MS = 15 * MINUTE_MS;
 /** A margin, since start times vary and polls detect a response late. */
 const MARGIN = 1.5;
 /** The clock of a node may be a little off. */

@@ -8,7 +8,7 @@ import { guestLabel, isHaSidOf, guestCommand } from '../../model/cluster/guest-k
 import type { Situation } from '../../model/situation.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { formatDuration, formatSpan, formatUntil } from '../../util/units.ts';
+import { DAY_MS, formatDuration, formatSpan, formatUntil } from '../../util/units.ts';
 import type { BackupChoice } from '../backups/choose.ts';
 import { replicationObstacle } from '../backups/replicas.ts';
 import type { ReplicationJob } from '../../model/cluster/replication.ts';
@@ -28,7 +28,7 @@ import { summarizeRejections } from '../backups/choose.ts';
 import type { UniqueData } from './unique-data.ts';
 
 /** How long the current copy must have been in service. */
-export const CLEANUP_AFTER_MS = 7 * 24 * 3_600_000;
+export const CLEANUP_AFTER_MS = 7 * DAY_MS;
 
 export interface LeftoverInput extends Situation {
   readonly guest: ProtectedGuest;

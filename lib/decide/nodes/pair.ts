@@ -7,11 +7,11 @@ import type { Cluster, Inventory, PairMember, Target } from '../../model/invento
 import { probeHost } from '../../model/inventory/probe.ts';
 import type { State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';
-import { formatAgo } from '../../util/units.ts';
+import { DAY_MS, formatAgo } from '../../util/units.ts';
 import type { HostIdentity } from './two-node.ts';
 import { fenceFingerprint, unverifiedFences } from './verified-fences.ts';
 
-export const CHECK_INTERVAL_MS = 86_400_000;
+export const CHECK_INTERVAL_MS = DAY_MS;
 /** One check may be late or missed. */
 const CHECK_VALID_MS = 2 * CHECK_INTERVAL_MS;
 

@@ -5,10 +5,11 @@ import type { ClusterView, NodeView } from '../../model/cluster/observation.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
 import { isEndpointOfNode } from '../../model/cluster/node-key.ts';
 import { wasShutDownManually } from './shutdown.ts';
+import { MINUTE_MS } from '../../util/units.ts';
 
 /** A gap of more than this many intervals between two polls counts as unobserved. */
 const GAP_INTERVALS = 3;
-const MIN_INTERVAL_MS = 5 * 60_000;
+const MIN_INTERVAL_MS = 5 * MINUTE_MS;
 
 type Silence = State['silent'][string];
 type ReachabilityState = Pick<

@@ -1,8 +1,9 @@
 /** Recognizes a node that is powered off only for a moment. Pure. */
 import type { State } from '../../model/state/state.ts';
+import { HOUR_MS } from '../../util/units.ts';
 
 /** A power cycle takes seconds. One that is still unfinished after this time has lost its journal. */
-const ABANDONED_AFTER_MS = 3_600_000;
+const ABANDONED_AFTER_MS = HOUR_MS;
 
 /** Whether the node (`cluster/node`) is about to be powered on again, so that its "off" proves nothing. */
 export function isBeingPowerCycled(

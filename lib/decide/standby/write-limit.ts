@@ -7,9 +7,9 @@ import type { BackupView } from '../../model/cluster/storage.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { StandbyWrites } from '../../state/standbys.ts';
 import { restoredVolumes } from '../target/disk-space.ts';
+import { DAY_MS } from '../../util/units.ts';
 
 /** Days are those of UTC, so that they have the same length and the same start on every ProxWarden host. */
-const DAY_MS = 86_400_000;
 /** 18 TiB a year. Small consumer SSDs are rated for 150 TB or more. */
 const DEFAULT_LIMIT_BYTES = 50 * 1024 ** 3;
 

@@ -1,14 +1,14 @@
 /** Decides whether a guest may be moved automatically to its home node, which may have failed earlier. Pure. */
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import type { GuestState, State } from '../../model/state/state.ts';
-import { formatAgo, formatDuration } from '../../util/units.ts';
+import { DAY_MS, formatAgo, formatDuration } from '../../util/units.ts';
 import { failoversWithinDay } from '../limits.ts';
 import type { Blocker } from './issue.ts';
 
 /** A node that has just booted may go down again, or may still be starting its other guests. */
 const MIN_ONLINE_MS = 300_000;
 /** A service on an online node can keep running or be fixed there, so it is not moved to a flapping node. */
-const MIN_STABLE_MS = 86_400_000;
+const MIN_STABLE_MS = DAY_MS;
 
 export interface HomeTarget {
   readonly target: Target;

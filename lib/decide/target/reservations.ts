@@ -9,9 +9,10 @@ import type { StorageView } from '../../model/cluster/storage.ts';
 import type { ResourceDemand } from '../../model/decision.ts';
 import type { Reservations, PendingCopy } from '../../model/copies/pending-copy.ts';
 import { roleInView } from '../../model/copies/guest-role.ts';
+import { HOUR_MS } from '../../util/units.ts';
 
 /** After this time a copy uses what it needs. Until then its whole limit is reserved. */
-const SETTLED_MS = 3_600_000;
+const SETTLED_MS = HOUR_MS;
 /** A node starts its guests one after the other, each with its own delay. */
 const BOOTING_S = 300;
 

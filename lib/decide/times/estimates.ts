@@ -3,7 +3,7 @@ import { isTask, type GuestKind } from '../../model/cluster/guest-kind.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { verifiedOnlyRunning } from '../../model/step-note.ts';
 import { type Operation, type StepRecord, dataOf } from '../../model/operation.ts';
-import { formatDuration } from '../../util/units.ts';
+import { formatDuration, HOUR_MS } from '../../util/units.ts';
 import { plannedSource } from '../../model/copies/copy-source.ts';
 
 /** Archive bytes per millisecond, measured on a real cluster (docs/dev/proxmox.md, “Speed”): zstd, directory storage. */
@@ -227,6 +227,6 @@ export function remainingText({ createdAt, data: { expected } }: Operation, now:
 
 /** Writes a rounded time, `1 min 30 s`, since no estimate is accurate to the second. */
 export function formatRoughDuration(ms: number): string {
-  const step = ms < 60_000 ? 5_000 : ms < 600_000 ? 30_000 : ms < 6 * 3_600_000 ? 60_000 : 3_600_000;
+  const step = ms < 60_000 ? 5_000 : ms < 600_000 ? 30_000 : ms < 6 * HOUR_MS ? 60_000 : HOUR_MS;
   return formatDuration(Math.max(Math.ceil(ms / step), 1) * step);
 }

@@ -19,9 +19,7 @@ import {
 } from './layers.ts';
 import { resolveBridges, resolveNodeStorages, resolveStandby, resolveTargets } from './targets.ts';
 import { warnAboutUnsupportedTargets } from './combinations.ts';
-
-const MINUTE_MS = 60_000;
-const HOUR_MS = 60 * MINUTE_MS;
+import { HOUR_MS, MINUTE_MS } from '../../util/units.ts';
 
 /** All guests of all files, by name. */
 export function resolveGuests(

@@ -4,6 +4,7 @@ import { joinHostPort, parseHost, parseHostPort, parseHttpUrl } from '../address
 import { count, duration, httpUrl, refuse, issueMessage, strict } from './fields.ts';
 import { serverTls, tlsForUrl } from './tls.ts';
 import type { ProbeSpec } from '../../model/inventory/probe.ts';
+import { DAY_MS } from '../../util/units.ts';
 
 const DEFAULT_TIMEOUT_MS = 3000;
 const DEFAULT_ATTEMPTS = 2;
@@ -192,7 +193,7 @@ const mappingShape = {
     .optional()
     .describe('Timeout per attempt, at most 60s. Default 3s (10s for agent and runs).'),
   attempts: count(1, 10).optional().describe('Attempts per poll before the check fails. Default 2.'),
-  interval: duration({ minMs: 1000, maxMs: 86_400_000 })
+  interval: duration({ minMs: 1000, maxMs: DAY_MS })
     .optional()
     .describe('Time between runs of this check. Not for canaries. Default: the guest’s `interval`.')
     .meta({ written: ['5m'] }),

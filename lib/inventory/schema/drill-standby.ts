@@ -1,6 +1,7 @@
 /** Settings for drills and standbys, which act before anything has failed. */
 import * as z from 'zod';
 import * as f from './fields.ts';
+import { DAY_MS } from '../../util/units.ts';
 
 const TIME_WINDOW = /^(\d\d):(\d\d)-(\d\d):(\d\d)$/;
 
@@ -14,7 +15,7 @@ const size = f.text(SIZE, 'a size in MiB, GiB or TiB', '200GiB').transform((text
 const drill = f
   .strict({
     every: f
-      .duration({ minMs: 86_400_000 })
+      .duration({ minMs: DAY_MS })
       .optional()
       .describe('Interval between test restores. Default: only when you run `proxwarden drill`.')
       .meta({ written: ['7d'] }),

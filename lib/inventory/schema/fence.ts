@@ -6,6 +6,7 @@ import { shelly, tasmota } from './fence-plugs.ts';
 import * as f from './fields.ts';
 import { tls } from './tls.ts';
 import type { FenceConfig, SwitchConfig } from '../../model/inventory/fence.ts';
+import { DAY_MS } from '../../util/units.ts';
 
 const MANUAL_VALID_MS = 1_800_000;
 const HTTP_TIMEOUT_MS = 10_000;
@@ -81,7 +82,7 @@ const redfish = f
 const manual = f
   .strict({
     valid: f
-      .duration({ maxMs: 86_400_000 })
+      .duration({ maxMs: DAY_MS })
       .optional()
       .describe('How long a confirmation is valid. Default 30m.')
       .meta({ written: ['30m'] }),

@@ -6,6 +6,7 @@ import { backupStorages } from './backup-storages.ts';
 import * as f from './fields.ts';
 import { restoreShape } from './restore.ts';
 import type { RetentionPolicy } from '../../model/inventory/inventory.ts';
+import { DAY_MS, HOUR_MS } from '../../util/units.ts';
 
 export const hooks = f.strict({
   before: z
@@ -155,7 +156,7 @@ const failoverShape = {
     .optional()
     .describe('Number of target nodes to try before the guest enters the error state. Default 2.'),
   verify: f
-    .duration({ maxMs: 3_600_000 })
+    .duration({ maxMs: HOUR_MS })
     .optional()
     .describe(
       'Time for a started copy to pass its checks. Extended if the guest’s recent starts took longer. Default 2m.',
@@ -194,7 +195,7 @@ const commonShape = {
     .optional()
     .describe('Whether all checks must pass, or one is enough. Default all.'),
   interval: f
-    .duration({ minMs: 1000, maxMs: 86_400_000 })
+    .duration({ minMs: 1000, maxMs: DAY_MS })
     .optional()
     .describe(
       'Time between runs of the guest’s checks. Failures and successes are counted at most once per half interval. Default 60s.',
@@ -209,28 +210,28 @@ const commonShape = {
     .optional()
     .describe('Consecutive successful polls before the guest counts as recovered. Default 2.'),
   rebootGrace: f
-    .duration({ minMs: 0, maxMs: 86_400_000 })
+    .duration({ minMs: 0, maxMs: DAY_MS })
     .optional()
     .describe(
       'Grace period after a node boot, a manual node shutdown, a power failure or a manual start of the guest. Adapts to the guest’s measured start times. Default 15m.',
     )
     .meta({ written: ['15m'] }),
   serviceGrace: f
-    .duration({ minMs: 0, maxMs: 86_400_000 })
+    .duration({ minMs: 0, maxMs: DAY_MS })
     .optional()
     .describe(
       'How long the checks must fail on an online node before ProxWarden acts, in addition to `failureThreshold`. Default 2m if `interval` is under 1m, otherwise 0s.',
     )
     .meta({ written: ['2m'] }),
   nodeGrace: f
-    .duration({ minMs: 0, maxMs: 86_400_000 })
+    .duration({ minMs: 0, maxMs: DAY_MS })
     .optional()
     .describe(
       'How long a node must be unresponsive to count as failed, so that a reboot causes no failover. Ends early if a fence device reports off. Default 2m (20s with a usable standby) if `interval` is under 1m, otherwise 0s.',
     )
     .meta({ written: ['2m'] }),
   cleanup: z
-    .union([z.literal('never'), f.duration({ minMs: 7 * 86_400_000 })], {
+    .union([z.literal('never'), f.duration({ minMs: 7 * DAY_MS })], {
       error: f.issueMessage('must be never or a duration', 'write cleanup: 7d, or cleanup: never'),
     })
     .optional()

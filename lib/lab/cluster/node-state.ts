@@ -1,5 +1,6 @@
 import type { Core } from '../core.ts';
 import type { WorldSpec } from '../spec.ts';
+import { DAY_MS } from '../../util/units.ts';
 
 export interface NodeState {
   readonly name: string;
@@ -58,7 +59,7 @@ export function runningNodes(core: Core, spec: WorldSpec): NodeState[] {
     goingDown: false,
     corosync: true,
     member: true,
-    bootedAt: core.now() - 86_400_000,
+    bootedAt: core.now() - DAY_MS,
     silentSince: null,
     reporting: true,
     removed: false,

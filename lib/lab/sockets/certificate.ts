@@ -4,9 +4,9 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writeAtomically } from '../control/runfile.ts';
 import { errnoOf } from '../../util/errors.ts';
+import { DAY_MS } from '../../util/units.ts';
 
 const ADDRESS = '127.0.0.1';
-const DAY_MS = 86_400_000;
 const VALID_DAYS = 730;
 const RENEW_BEFORE_DAYS = 30;
 

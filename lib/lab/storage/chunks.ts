@@ -3,10 +3,10 @@ import type { World } from '../world.ts';
 import type { ChunkTrouble } from './pbs.ts';
 import { isLocked } from './snapshot-locks.ts';
 import type { Archive } from './storage.ts';
+import { DAY_MS } from '../../util/units.ts';
 
 /** The share of a guest's data that changes in a day. */
 const DAILY_CHANGE = 0.1;
-const DAY_MS = 86_400_000;
 /** How long a backup takes that finds no change. */
 const UNCHANGED_SECONDS = 2;
 

@@ -1,10 +1,9 @@
 /** Which backups a retention setting keeps. The rules are those of Proxmox's source, for files and snapshots alike. */
 import { localTime, weekday } from './calendar.ts';
+import { DAY_MS } from '../../util/units.ts';
 
 /** `{ 'keep-last': 3, 'keep-daily': 7 }` */
 export type Retention = Readonly<Record<string, number>>;
-
-const DAY_MS = 86_400_000;
 
 /** The rules in the order in which they apply, each with the name of the period that contains a local time. */
 const RULES: readonly (readonly [rule: string, periodOf: (time: Date) => string])[] = [

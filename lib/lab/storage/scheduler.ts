@@ -6,8 +6,8 @@ import type { BackupJobSpec } from '../spec.ts';
 import type { Task } from '../tasks.ts';
 import type { World } from '../world.ts';
 import { isScheduled, localTime } from './calendar.ts';
+import { MINUTE_MS } from '../../util/units.ts';
 
-const MINUTE_MS = 60_000;
 /** How long after the full minute a job starts. Measured on 9.2: 1 to 15 s. */
 const DELAY_MS = 3_000;
 

@@ -5,9 +5,10 @@
 import type { Task } from '../tasks.ts';
 import type { World } from '../world.ts';
 import type { Archive } from './storage.ts';
+import { MINUTE_MS } from '../../util/units.ts';
 
 /** When the server's TCP keepalive ends the connection of a failed node (its source). */
-const KEEPALIVE_MS = 13 * 60_000;
+const KEEPALIVE_MS = 13 * MINUTE_MS;
 
 /** Runs `work` while the task holds the locks of these snapshots. */
 export async function withLocks<T>(

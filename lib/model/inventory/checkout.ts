@@ -1,7 +1,8 @@
 /** What `sync` records in a clone. The service reads it there, since the clone's owner may not write to the state. */
 import * as z from 'zod';
+import { HOUR_MS } from '../../util/units.ts';
 
-const OVERDUE_MS = 3_600_000;
+const OVERDUE_MS = HOUR_MS;
 
 const CommitId = z.string().regex(/^[0-9a-f]{40,64}$/);
 

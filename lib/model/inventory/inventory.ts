@@ -3,9 +3,10 @@ import type { NotifyConfig } from './notify.ts';
 import type { ProbeSpec } from './probe.ts';
 import type { MonitorEndpoint, SecretRef, Hook, Tls } from './references.ts';
 import type { Checkout } from './checkout.ts';
+import { DAY_MS } from '../../util/units.ts';
 
 /** The default of `backup.maxAge`. */
-export const DEFAULT_MAX_AGE_MS = 24 * 3_600_000;
+export const DEFAULT_MAX_AGE_MS = DAY_MS;
 
 export type { Tls };
 

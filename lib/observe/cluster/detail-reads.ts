@@ -38,10 +38,11 @@ import { addTo } from '../../util/lists.ts';
 import { allCopies } from '../../decide/copies/find-copies.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import { withReadings } from '../../model/cluster/reading.ts';
+import { HOUR_MS } from '../../util/units.ts';
 
 /** A guest's MACs, addresses and onboot are read again after this time. Backups with a new MAC are unusable meanwhile. */
 const IDENTITY_STALE_MS = 600_000;
-const VERSIONS_STALE_MS = 3_600_000;
+const VERSIONS_STALE_MS = HOUR_MS;
 const STALE_READS_MIN = 10;
 const STALE_READS_RUNS = 30;
 

@@ -7,7 +7,7 @@
  */
 import { abortReason, DeadlineError, withDeadline, type Clock } from '../../util/clock.ts';
 import { registerSecret } from '../../util/redact.ts';
-import { formatDuration } from '../../util/units.ts';
+import { formatDuration, MINUTE_MS } from '../../util/units.ts';
 import type { CallOptions, Call, Transport } from './transport.ts';
 import { isNetworkFailure, RequestError } from './failure.ts';
 import { TicketReply } from '../replies/schemas.ts';
@@ -29,7 +29,6 @@ export interface Login {
   readonly close: () => void;
 }
 
-const MINUTE_MS = 60_000;
 /** At this age a ticket is renewed, with the old one as the password. Requests use the old one meanwhile. */
 const RENEW_MS = 90 * MINUTE_MS;
 /** Proxmox VE expires a ticket after two hours by the node's clock; ours may differ. */

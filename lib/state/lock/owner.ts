@@ -3,6 +3,7 @@ import { readFileSync, readlinkSync } from 'node:fs';
 import { hostname, uptime } from 'node:os';
 import type { Lease } from '../../model/operation.ts';
 import { errnoOf } from '../../util/errors.ts';
+import { MINUTE_MS } from '../../util/units.ts';
 
 /**
  * A process identity. A pid alone is not enough: pids are reused, after a reboot even by the same program, and differ
@@ -24,7 +25,7 @@ export type Liveness = 'alive' | 'dead' | 'unknown' | 'offline';
  * re-reads its lease before its next request and stops. The lease of a visible, running owner is never taken over,
  * however old its heartbeat.
  */
-const REMOTE_LEASE_MS = 15 * 60_000;
+const REMOTE_LEASE_MS = 15 * MINUTE_MS;
 
 /**
  * An owner whose node is offline can neither renew its lease nor send requests, since on pmxcfs it renews the lease

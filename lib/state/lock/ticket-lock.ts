@@ -32,6 +32,7 @@ import {
   type Holder,
 } from './tickets.ts';
 import { giveToOwner } from '../directory/owner.ts';
+import { MINUTE_MS } from '../../util/units.ts';
 
 /** How many times a lost race is retried immediately, before any wait. */
 const MAX_RACE_RETRIES = 5;
@@ -39,7 +40,7 @@ const MAX_RACE_RETRIES = 5;
  * The lock is held for milliseconds. After this long its holder has presumably crashed, which only an operator can
  * confirm.
  */
-const ABANDONED_MS = 15 * 60_000;
+const ABANDONED_MS = 15 * MINUTE_MS;
 
 /** The lock of the directory `dir`. Throws StateError when the directory can't be written. */
 export function ticketLock(dir: string): Lock {

@@ -29,11 +29,10 @@ import { isBeingPowerCycled } from '../../decide/proof/power-cycle.ts';
 import { lowStorages } from '../../decide/target/low-space.ts';
 import { isLeftToPeer } from '../../decide/instances.ts';
 import { ownNode } from '../../model/inventory/mutual.ts';
+import { DAY_MS, WEEK_MS } from '../../util/units.ts';
 
 /** How long a guest's move may wait for another backup before an alert is sent. */
 const BUSY_ALERT_DELAY_MS = 300_000;
-const DAY_MS = 86_400_000;
-const WEEK_MS = 7 * DAY_MS;
 
 /**
  * The alerts of a full run at `now`. A guest that is down keeps one alert even if the obstacle changes: the text names

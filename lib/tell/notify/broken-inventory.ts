@@ -1,7 +1,7 @@
 /** Builds the alerts about a host's inventory. If it is invalid, they go to the targets of the last valid one. Pure. */
 import { createHash } from 'node:crypto';
 import { groupBy } from '../../util/lists.ts';
-import { formatAgo } from '../../util/units.ts';
+import { DAY_MS, formatAgo, MINUTE_MS } from '../../util/units.ts';
 import { isSyncOverdue } from '../../model/inventory/checkout.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
@@ -11,10 +11,9 @@ import type { Alert } from './notices.ts';
 const KEY = /^inventory (.*) ([0-9a-f]{12})$/;
 const SYNC_KEY = /^sync (.*)$/;
 /** After a boot, the first poll precedes the first sync. */
-const SYNC_DELAY_MS = 5 * 60_000;
-const DAY_MS = 86_400_000;
+const SYNC_DELAY_MS = 5 * MINUTE_MS;
 /** The alerts of a host that has not run for this long are ignored. */
-const HOST_STALE_MS = 15 * 60_000;
+const HOST_STALE_MS = 15 * MINUTE_MS;
 const MAX_NAMES = 5;
 /** The start of the fingerprint of a missing inventory. */
 const WITHDRAWN = 'withdrawn ';

@@ -11,12 +11,13 @@ import { isOnClusterFs } from '../../state/directory/pmxcfs.ts';
 import { DurableJson } from '../../state/durable.ts';
 import { withLockSync } from '../../state/lock/lock.ts';
 import { bundle } from './bundling.ts';
+import { DAY_MS, HOUR_MS } from '../../util/units.ts';
 
 /** A run has this long to send a message. After that another run may try. */
 const CLAIM_MS = 60_000;
-const RETRY_DELAYS_MS = [60_000, 120_000, 300_000, 900_000, 3_600_000];
+const RETRY_DELAYS_MS = [60_000, 120_000, 300_000, 900_000, HOUR_MS];
 /** Undelivered messages expire after this time. */
-const EXPIRY_MS = 3 * 86_400_000;
+const EXPIRY_MS = 3 * DAY_MS;
 /** The queue limit per target. Beyond it the oldest messages are dropped, the least urgent first. */
 const MAX_QUEUED = 100;
 const MAX_KEYS = 400;

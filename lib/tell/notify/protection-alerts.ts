@@ -7,8 +7,7 @@ import type { Operation } from '../../model/operation.ts';
 import { isMoving } from './bundling.ts';
 import type { Alert } from './notices.ts';
 import { MOVE_WAIT_MS } from '../../act/backup/job-coverage.ts';
-
-const DAY_MS = 86_400_000;
+import { DAY_MS } from '../../util/units.ts';
 
 export function dailyCheckAlerts({ state }: RunResult): Alert[] {
   return (state.ahead?.found ?? []).map(({ key, title, text, guests }) => ({

@@ -2,12 +2,10 @@
 import { measuredIntervalMs } from '../../decide/health/poll-rate.ts';
 import type { State } from '../../model/state/state.ts';
 import { getOwn } from '../../util/lists.ts';
-import { formatDuration, formatMoment, formatSince } from '../../util/units.ts';
+import { DAY_MS, formatDuration, formatMoment, formatSince, HOUR_MS } from '../../util/units.ts';
 import { createNotice, type Alert, type AlertContent, type Notice } from './notices.ts';
 import { resolutionOf, type Present } from './resolved.ts';
 
-const HOUR_MS = 3_600_000;
-const DAY_MS = 24 * HOUR_MS;
 /** The first and the longest interval between reminders. */
 const URGENT = { firstMs: 4 * HOUR_MS, lastMs: DAY_MS } as const;
 const MAX_REMINDER_MS = 30 * DAY_MS;

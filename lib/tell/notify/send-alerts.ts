@@ -17,9 +17,10 @@ import { noticeOfGap, reconcileAlerts } from './reconcile-alerts.ts';
 import { isGuestStoppedManually } from '../../decide/health/manual-stop.ts';
 import { whyNotRunning } from '../../decide/health/stopped-copy.ts';
 import { ownUptimeMs } from '../../decide/instances.ts';
+import { DAY_MS } from '../../util/units.ts';
 
 /** Operations that ended longer ago than this are no longer reported. */
-const RECENT_MS = 86_400_000;
+const RECENT_MS = DAY_MS;
 
 /**
  * If several hosts run in the same minute, only one sends the messages. If it fails, another takes over after this

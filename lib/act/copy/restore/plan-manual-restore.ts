@@ -26,6 +26,7 @@ import {
 import { observeGuestFresh } from '../../operation/observe-fresh.ts';
 import { newestOnboot } from '../../../decide/backups/onboot.ts';
 import { shellWord } from '../../../util/text.ts';
+import { HOUR_MS } from '../../../util/units.ts';
 
 /** The options as given on the command line. */
 export interface RestoreOptions {
@@ -124,7 +125,7 @@ async function assertCouldStart(
   const seen = await observeGuestFresh(context, guest, observeOptions);
   const observation = await withOnbootOff(context, guest, seen, from);
   const now = context.runtime.clock.now();
-  const hours = Math.max(1, Math.ceil(dataLossMs(backup, { now }) / 3_600_000) + 1);
+  const hours = Math.max(1, Math.ceil(dataLossMs(backup, { now }) / HOUR_MS) + 1);
   const refusal = refusalBeforeRestore(
     {
       guest,

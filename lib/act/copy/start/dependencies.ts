@@ -7,7 +7,7 @@ import { dependenciesOf, dependsOn } from '../../../decide/dependencies.ts';
 import { probesPass } from '../../../decide/health/verdict.ts';
 import type { Operation, StepRecord } from '../../../model/operation.ts';
 import { listed } from '../../../util/text.ts';
-import { formatDuration } from '../../../util/units.ts';
+import { formatDuration, MINUTE_MS } from '../../../util/units.ts';
 import { waitingFor } from '../../../util/waits.ts';
 import { unprovenFailure } from '../../../decide/health/unproven-checks.ts';
 import { probeOnce, readStatus } from './verify.ts';
@@ -19,7 +19,7 @@ const DEPENDENCY_WAIT_STEP = 'wait for needs';
 const POLL_INTERVAL_MS = 2_000;
 const DEFER_AFTER_MS = 60_000;
 /** After this time the guest is started anyway, because a late start is better than none. */
-const WAIT_MAX_MS = 30 * 60_000;
+const WAIT_MAX_MS = 30 * MINUTE_MS;
 
 /**
  * Waits until all of the guest's dependencies are up. Returns when the wait ended (epoch ms), or 0 if there was none.

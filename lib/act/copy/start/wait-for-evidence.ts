@@ -4,14 +4,14 @@
  */
 import { FailedError, messageOf, DeferredError, rethrowUnlessExpected } from '../../../util/errors.ts';
 import type { StepRecord } from '../../../model/operation.ts';
-import { formatDuration } from '../../../util/units.ts';
+import { formatDuration, MINUTE_MS } from '../../../util/units.ts';
 import { waitingFor } from '../../../util/waits.ts';
 import { NoQuorumError, type OperationContext } from '../../operation/steps.ts';
 import { MissingEvidenceError } from './start-gate.ts';
 
 const POLL_INTERVAL_MS = 2_000;
 /** After this time the reason for the wait is reported. */
-const REPORT_AFTER_MS = 5 * 60_000;
+const REPORT_AFTER_MS = 5 * MINUTE_MS;
 /**
  * A node that is in the cluster but does not report on its copy for this long may be overloaded, so another node is
  * tried. A guest that was stopped for its move also waits only this long before the move is rolled back.

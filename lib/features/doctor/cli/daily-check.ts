@@ -10,14 +10,14 @@ import { runDiagnosis } from './diagnose.ts';
 import type { Session } from '../../../cli/session.ts';
 import { reportTrialWeek } from './trial-week.ts';
 import { ownUptimeMs } from '../../../decide/instances.ts';
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../util/units.ts';
 
-const DAY_MS = 86_400_000;
 /** The delay before a daily check is repeated if it could not run, or has found a problem. */
-const RETRY_MS = 3_600_000;
+const RETRY_MS = HOUR_MS;
 /** How often the backups of frequent jobs are listed. */
-const LIST_MS = 15 * 60_000;
+const LIST_MS = 15 * MINUTE_MS;
 /** A reboot or a failover has usually ended after this time. */
-const SETTLE_MS = 15 * 60_000;
+const SETTLE_MS = 15 * MINUTE_MS;
 
 /**
  * Stores new findings in the state if a check is due. The first check runs a day after the first run, which

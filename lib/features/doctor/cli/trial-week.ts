@@ -8,8 +8,8 @@ import { trialText } from '../tell/trial-week.ts';
 import { recordedEvents } from '../../../cli/event-log.ts';
 import type { Session } from '../../../cli/session.ts';
 import { ownNode } from '../../../model/inventory/mutual.ts';
+import { WEEK_MS } from '../../../util/units.ts';
 
-const WEEK_MS = 7 * 86_400_000;
 /** The key in the state. Its value is the time when monitoring started, and `REPORTED` once the report is sent. */
 const TRIAL_KEY = 'trial';
 const REPORTED = 'told';

@@ -6,8 +6,9 @@ import type { Observation } from '../../../model/cluster/observation.ts';
 import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
 import { rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { hasJustFallenBehind } from '../decide/backups/backup-gaps.ts';
+import { MINUTE_MS } from '../../../util/units.ts';
 
-const FIVE_MINUTES_MS = 5 * 60_000;
+const FIVE_MINUTES_MS = 5 * MINUTE_MS;
 
 export interface WatchedStorage {
   readonly cluster: string;

@@ -9,9 +9,10 @@ import { roleInView } from '../../../model/copies/guest-role.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
 import { createOperation } from '../../../act/operation/create.ts';
 import { drillJournals } from '../../../act/operation/journals.ts';
+import { DAY_MS } from '../../../util/units.ts';
 
 /** No test takes this long. Until then, another host with a separate state may still be using the copy. */
-const ABANDONED_AFTER_MS = 86_400_000;
+const ABANDONED_AFTER_MS = DAY_MS;
 
 /**
  * Writes a new journal for each abandoned copy, so that it is removed like that of any interrupted test. A copy that

@@ -6,10 +6,10 @@ import type { Observation } from '../../../model/cluster/observation.ts';
 import type { Operation } from '../../../model/operation.ts';
 import type { State } from '../../../model/state/state.ts';
 import { isHealthyAndIdle, whyBackgroundWorkWaits } from './background-work.ts';
+import { DAY_MS, MINUTE_MS } from '../../../util/units.ts';
 
-const DAY_MS = 86_400_000;
 /** A test that has just started may have no journal yet. */
-const JOURNAL_DELAY_MS = 5 * 60_000;
+const JOURNAL_DELAY_MS = 5 * MINUTE_MS;
 
 type ByName<T> = Readonly<Record<string, T>>;
 

@@ -8,7 +8,7 @@ import { livenessOf, thisProcess } from '../../../state/lock/owner.ts';
 import { deliver } from '../../../tell/notify/deliver.ts';
 import type { Notice } from '../../../tell/notify/notices.ts';
 import { BlockedError, rethrowUnlessStepFailed } from '../../../util/errors.ts';
-import { formatDuration } from '../../../util/units.ts';
+import { formatDuration, MINUTE_MS } from '../../../util/units.ts';
 import { approveFailover } from '../act/approve-failover.ts';
 import { approveStart } from '../act/approve-start.ts';
 import { powerCycle } from '../act/power-cycle.ts';
@@ -26,7 +26,7 @@ import { outageOf } from '../../../decide/nodes/confirmed-off.ts';
  * After this time a process on another host counts as dead. If it is not, no harm is done: a guest has one operation at
  * a time, and a resumed power cycle only powers on.
  */
-const REMOTE_LEASE_MS = 5 * 60_000;
+const REMOTE_LEASE_MS = 5 * MINUTE_MS;
 /** A request that keeps killing its process is given up. */
 const MAX_STARTS = 5;
 

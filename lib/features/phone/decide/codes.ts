@@ -5,14 +5,15 @@ import { MAX_CLOCK_SKEW_MS } from '../../../model/state/clock-skew.ts';
 import type { State } from '../../../model/state/state.ts';
 import type { Choice, Code, Offer, PhoneRequest, Questions, ReplyTopic } from '../model/questions.ts';
 import { outageOf } from '../../../decide/nodes/confirmed-off.ts';
+import { DAY_MS, MINUTE_MS } from '../../../util/units.ts';
 
 /** A deciding button rests on the evidence in its message. */
-export const DECISION_VALID_MS = 10 * 60_000;
+export const DECISION_VALID_MS = 10 * MINUTE_MS;
 /** Review changes nothing, and its alert may be read in the morning. */
-const REVIEW_VALID_MS = 24 * 3_600_000;
+const REVIEW_VALID_MS = DAY_MS;
 /** Polls and alerts share ntfy's rate limit. */
 const POLL_INTERVAL_MS = 20_000;
-const MAX_POLL_INTERVAL_MS = 5 * 60_000;
+const MAX_POLL_INTERVAL_MS = 5 * MINUTE_MS;
 
 export function hashOf(code: string): string {
   return createHash('sha256').update(code).digest('hex');

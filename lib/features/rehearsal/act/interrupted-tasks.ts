@@ -5,9 +5,10 @@ import { endManualOperation } from '../../../act/operation/manual-operation.ts';
 import { quorateApi, type OperationContext } from '../../../act/operation/steps.ts';
 import { adoptTask, awaitTask } from '../../../act/operation/task.ts';
 import { rehearsalDataOf } from '../../../act/operation/journals.ts';
+import { MINUTE_MS } from '../../../util/units.ts';
 
 /** A task takes some seconds to stop. */
-const LIMIT_MS = 5 * 60_000;
+const LIMIT_MS = 5 * MINUTE_MS;
 
 /** Nobody needs the results of these tasks. */
 const STOPPABLE_VERBS = ['create', 'restore', 'dump'] as const;

@@ -14,7 +14,7 @@ import { emptyState } from '../../../model/state/empty-state.ts';
 import type { State } from '../../../model/state/state.ts';
 import { observe } from '../../../observe/observe.ts';
 import type { StateStore } from '../../../state/store.ts';
-import { formatDuration } from '../../../util/units.ts';
+import { formatDuration, MINUTE_MS } from '../../../util/units.ts';
 import { beginOperation, executeOperation } from '../../../act/failover/execute.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
 import { SlotSignal } from '../../../act/operation/slot-signal.ts';
@@ -28,7 +28,7 @@ const POLL_INTERVAL_MS = 10_000;
 const BLOCKED_MS = 90_000;
 /** A stand-alone node without power must not make the other reads too old for a proof. */
 const LIST_TIMEOUT_MS = 4_000;
-const RECOVERY_TIMEOUT_MS = 15 * 60_000;
+const RECOVERY_TIMEOUT_MS = 15 * MINUTE_MS;
 
 /** A context with only this guest. Its node state is copied from the real state. */
 export function isolatedContext(context: ActContext, guest: ProtectedGuest): ActContext {

@@ -9,7 +9,7 @@ import { storedKind } from '../../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import { labelWithName } from '../../../model/rehearsal.ts';
 import { listed } from '../../../util/text.ts';
-import { formatDuration } from '../../../util/units.ts';
+import { formatDuration, MINUTE_MS } from '../../../util/units.ts';
 import { waitingFor } from '../../../util/waits.ts';
 import { createBackup } from '../../../act/backup/vzdump.ts';
 import { restoreTestCopy } from '../../drill/act/test-copy.ts';
@@ -35,7 +35,7 @@ import * as steps from './steps.ts';
 /** After an operator aborts, how long to wait for guests that are shutting down. Later runs handle the rest. */
 const SLOW_SHUTDOWN_MS = 60_000;
 /** How long the starts of all guests may take once their node is back. */
-const TEARDOWN_TIMEOUT_MS = 30 * 60_000;
+const TEARDOWN_TIMEOUT_MS = 30 * MINUTE_MS;
 
 export interface RehearsalResult {
   readonly operation: string;

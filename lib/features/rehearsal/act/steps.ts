@@ -12,7 +12,7 @@ import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import type { StepRecord } from '../../../model/operation.ts';
 import { labelWithName } from '../../../model/rehearsal.ts';
 import { listed } from '../../../util/text.ts';
-import { formatDuration, formatUntil } from '../../../util/units.ts';
+import { formatDuration, formatUntil, MINUTE_MS } from '../../../util/units.ts';
 import { startTestCopy } from '../../drill/act/test-copy.ts';
 import { powerOffManually, powerOnManually } from '../../../act/fence/manual-power.ts';
 import { armedNodes, disarmWatchdog } from '../../../act/fence/disarm-watchdog.ts';
@@ -26,9 +26,9 @@ import { endRehearsalMaintenance, whyTeardownWaits } from './teardown.ts';
 import { pollUntil } from '../../../util/poll.ts';
 
 /** How long the node may be without power. After that its guests are failed over as for any failed node. */
-export const MAX_POWER_OFF_MS = 30 * 60_000;
+export const MAX_POWER_OFF_MS = 30 * MINUTE_MS;
 /** An LRM closes its watchdog ten minutes after its last HA entry is gone, and the manager takes some time, too. */
-const ARMED_MS = 15 * 60_000;
+const ARMED_MS = 15 * MINUTE_MS;
 /** The cluster's lists of running guests are some ten seconds old. */
 const LISTED_WITHIN_MS = 30_000;
 const POLL_INTERVAL_MS = 2_000;

@@ -13,7 +13,7 @@ import { labelWithName, type RunningGuest } from '../../../model/rehearsal.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import { waitForTask } from '../../../pve/task.ts';
 import { listed } from '../../../util/text.ts';
-import { formatUntil } from '../../../util/units.ts';
+import { formatUntil, MINUTE_MS } from '../../../util/units.ts';
 import { readCopy } from '../../../act/copy/restore/restore-once.ts';
 import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
 import { isInterruptedRestore } from '../../../act/copy/restore/interrupted-restore.ts';
@@ -43,7 +43,7 @@ import { pollUntil } from '../../../util/poll.ts';
 
 /** For this long after a boot, a node is still autostarting its guests in their order. */
 const AUTOSTART_WINDOW_S = 90;
-const REMOVAL_LIMIT_MS = 10 * 60_000;
+const REMOVAL_LIMIT_MS = 10 * MINUTE_MS;
 const POLL_INTERVAL_MS = 2_000;
 
 /** Why the guests cannot be started yet, or null. */

@@ -5,6 +5,7 @@
 import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
 import type { ProbeSpec } from '../../../model/inventory/probe.ts';
 import { REHEARSAL_GUEST_NAME } from '../../../model/rehearsal.ts';
+import { DAY_MS } from '../../../util/units.ts';
 
 /** The rehearsal guest's check, which passes while it is running. The rehearsal itself evaluates it. */
 export const RUNNING_CHECK: ProbeSpec = {
@@ -16,7 +17,6 @@ export const RUNNING_CHECK: ProbeSpec = {
   attempts: 1,
 };
 const INTERVAL_MS = 10_000;
-const DAY_MS = 86_400_000;
 
 /** `like`: the entry of the container whose backup is used, as for a test restore, or that of a VM. */
 export function rehearsalGuest(

@@ -3,9 +3,8 @@ import { dateOf, type GuestDay, type DaySummary } from '../../../state/availabil
 import { hoursOf } from '../../../state/hours.ts';
 import { percentile, sumOf, type Latencies } from '../../../state/latency.ts';
 import { getOwn } from '../../../util/lists.ts';
+import { DAY_MS, HOUR_MS } from '../../../util/units.ts';
 
-const HOUR_MS = 3_600_000;
-const DAY_MS = 24 * HOUR_MS;
 /** How many hours are shown, the present one included. */
 const HOURS = 72;
 

@@ -29,7 +29,7 @@ import {
   type ServiceConfig,
   type SchedulerKind,
 } from '../install/service-files.ts';
-import { parseDuration } from '../../../util/units.ts';
+import { MINUTE_MS, parseDuration } from '../../../util/units.ts';
 import { createServiceUser, SERVICE_USER, userId, userName } from '../install/users.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import type { Runtime } from '../../../model/runtime.ts';
@@ -49,8 +49,6 @@ import {
   trySync,
 } from '../install/sync-schedule.ts';
 import { keepOutOfGit } from '../install/git.ts';
-
-const MINUTE_MS = 60_000;
 
 interface InstallArgs extends CommonArgs {
   readonly systemd: boolean;

@@ -19,9 +19,10 @@ import { updateStandbys, readStandbys } from '../../../state/standbys.ts';
 import { directoryFlags } from '../../../cli/directories.ts';
 import type { Session } from '../../../cli/session.ts';
 import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
+import { MINUTE_MS } from '../../../util/units.ts';
 
 /** A backup task triggers a poll for new backups. This finds those that arrive otherwise, such as by a sync job. */
-const POLL_INTERVAL_MS = 10 * 60_000;
+const POLL_INTERVAL_MS = 10 * MINUTE_MS;
 
 /** Starts the due refresh, unless other work takes priority. Returns any errors, or null if none is due. */
 export async function startDueStandbyRefresh(session: Session, result: RunResult): Promise<string[] | null> {

@@ -5,8 +5,7 @@ import type { Observation } from '../../../model/cluster/observation.ts';
 import type { GuestState } from '../../../model/state/state.ts';
 import type { StandbyRecord } from '../../../state/standbys.ts';
 import { apiResponds } from '../../../model/cluster/node-online.ts';
-
-const DAY_MS = 86_400_000;
+import { DAY_MS } from '../../../util/units.ts';
 
 /** Guests with a newer backup than at the last refresh. Failed refreshes are retried a day later. */
 export function dueForRefresh(

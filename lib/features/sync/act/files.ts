@@ -16,9 +16,10 @@ import { syncDirectory } from '../../../util/directory.ts';
 import { errnoOf, trySyscall } from '../../../util/errors.ts';
 import { readRegularFile } from '../../../util/read-file.ts';
 import { replaceFile } from '../../../util/write-file.ts';
+import { DAY_MS } from '../../../util/units.ts';
 
 /** Longer than any operation runs. */
-const SNAPSHOT_LIFETIME_MS = 7 * 86_400_000;
+const SNAPSHOT_LIFETIME_MS = 7 * DAY_MS;
 
 export function writeRecord(clone: string, record: SyncRecord): void {
   replaceFile(syncPath(clone, 'sync.json'), `${JSON.stringify(record, null, 2)}\n`, { mode: 0o644 });

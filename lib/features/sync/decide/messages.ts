@@ -3,6 +3,7 @@ import { protectionChanges } from '../../../inventory/changes.ts';
 import { shortCommit, type SyncMessage, type SyncRecord } from '../../../model/inventory/checkout.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import { listed, plainText } from '../../../util/text.ts';
+import { HOUR_MS } from '../../../util/units.ts';
 
 const MAX_MESSAGES = 20;
 const MAX_NAMES = 30;
@@ -11,7 +12,7 @@ const PROBLEMS = {
   refusal: { delayMs: 0, title: 'an inventory change was not applied', over: 'the inventory is up to date' },
   // The forge may be a guest that is just being recovered.
   outage: {
-    delayMs: 3_600_000,
+    delayMs: HOUR_MS,
     title: "the inventory's repository is unreachable",
     over: "the inventory's repository is reachable",
   },

@@ -1,9 +1,10 @@
 /** Turns the messages that `sync` has left in the clone into notices. The outbox sends each only once. Pure. */
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import type { Notice } from '../../../tell/notify/notices.ts';
+import { DAY_MS } from '../../../util/units.ts';
 
 /** The outbox remembers only its latest notices, so old messages are no longer offered. */
-const RECENT_MS = 86_400_000;
+const RECENT_MS = DAY_MS;
 
 export function syncNotices({ checkout }: Inventory, host: string, now: number): Notice[] {
   return (checkout?.record.messages ?? [])

@@ -11,10 +11,9 @@ import { isLocked } from '../../storage/snapshot-locks.ts';
 import { TaskFailure } from '../../tasks.ts';
 import type { StorageSpec } from '../../spec.ts';
 import { READ } from './storage.ts';
+import { HOUR_MS } from '../../../util/units.ts';
 
 const VOLUME = '/nodes/{node}/storage/{storage}/content/{volume}';
-
-const HOUR_MS = 3_600_000;
 
 export const volumeRoutes: readonly Route[] = [
   { endpoint: 'GET /nodes/{node}/storage/{storage}/content', demands: READ, answer: content },

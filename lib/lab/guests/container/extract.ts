@@ -9,6 +9,7 @@ import { TaskAborted } from '../../tasks.ts';
 import type { TaskFailure, Worker } from '../../tasks.ts';
 import type { World } from '../../world.ts';
 import type { CreateRequest } from './create.ts';
+import { MINUTE_MS } from '../../../util/units.ts';
 
 /** How much of the data written by a restore may still be in the Linux page cache. */
 const UNWRITTEN_MIB = 1024;
@@ -73,7 +74,7 @@ export async function extract(
 }
 
 /** How long the backup client waits for an unresponsive server (from the client's source). */
-const PATIENCE_MS = 13 * 60_000;
+const PATIENCE_MS = 13 * MINUTE_MS;
 
 /**
  * Returns the client's error if the server is lost during the restore, or null if the connection stays up. For an

@@ -6,7 +6,7 @@ import type { RetentionPolicy } from '../../../../model/inventory/inventory.ts';
 import type { BackupJob } from '../../../../model/cluster/storage.ts';
 import { groupBy } from '../../../../util/lists.ts';
 import { listed } from '../../../../util/text.ts';
-import { formatDuration, formatSize } from '../../../../util/units.ts';
+import { formatDuration, formatSize, HOUR_MS } from '../../../../util/units.ts';
 import { exclusionsForJob } from './needless-backups.ts';
 import type { LastBackupResult } from '../../../../model/cluster/storage.ts';
 import type { DoctorFinding } from '../facts.ts';
@@ -18,7 +18,6 @@ import { maxRetainedCount, retentionPolicyOf, retentionFor, retentionText } from
 import { longestScheduleGap, runsOfWeek } from './schedule.ts';
 import { writesToBackupStorage } from '../../../../decide/backups/job-coverage.ts';
 
-const HOUR_MS = 3_600_000;
 /** Candidate intervals in hours, best first. Each divides a day evenly. */
 const INTERVAL_HOURS = [1, 2, 4, 6, 12];
 /** The maximum share of a node's time, and of a storage's free space, that backups may use. */

@@ -6,18 +6,16 @@ import type { BackupJob, BackupView } from '../../../../model/cluster/storage.ts
 import type { Copy } from '../../../../model/decision.ts';
 import { groupBy } from '../../../../util/lists.ts';
 import { listed } from '../../../../util/text.ts';
-import { formatDuration, formatSpan } from '../../../../util/units.ts';
+import { DAY_MS, formatDuration, formatSpan, HOUR_MS, MINUTE_MS } from '../../../../util/units.ts';
 import { finding, type DoctorContext } from '../context.ts';
 import type { DoctorFacts, DoctorFinding } from '../facts.ts';
 import { isFrequentJob, jobIntervalMs } from './job-interval.ts';
 import { survivingStorages } from './placement.ts';
 import { jobRetention } from './retention.ts';
 
-const HOUR_MS = 3_600_000;
-const DAY_MS = 24 * HOUR_MS;
 const MAX_MEASURED_BACKUPS = 12;
 /** The time that a backup may take before it is listed as complete. */
-const RUN_MS = 5 * 60_000;
+const RUN_MS = 5 * MINUTE_MS;
 
 function lateAfterMs(everyMs: number): number {
   return 2 * everyMs + RUN_MS;

@@ -4,14 +4,14 @@ import { restoreStoragesIn } from '../../../../decide/copies/clusters-and-vmids.
 import { isFrequentStorage } from '../../../../model/cluster/frequent-storage.ts';
 import { storageOf } from '../../../../model/cluster/volid.ts';
 import { backupStoragesIn } from '../../../../model/inventory/backup-storages.ts';
-import { formatDuration } from '../../../../util/units.ts';
+import { formatDuration, HOUR_MS } from '../../../../util/units.ts';
 import type { ClusterContext, GuestContext } from '../context.ts';
 import { isFrequentJob, jobIntervalMs } from './job-interval.ts';
 
 /** Elsewhere vzdump copies the whole container in every run, and suspends it. */
 const SNAPSHOT_STORAGES = ['lvmthin', 'zfspool', 'rbd', 'btrfs'];
 /** A job that runs more often than this would discard a VM's dirty bitmap too often. */
-const MIN_OTHER_INTERVAL_MS = 12 * 3_600_000;
+const MIN_OTHER_INTERVAL_MS = 12 * HOUR_MS;
 
 /** A node on which the job can run. */
 export interface JobSite {

@@ -3,14 +3,12 @@ import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
 import type { GuestView } from '../../../../model/cluster/observation.ts';
 import type { BackupJob } from '../../../../model/cluster/storage.ts';
 import { listed } from '../../../../util/text.ts';
-import { formatDuration } from '../../../../util/units.ts';
+import { DAY_MS, formatDuration } from '../../../../util/units.ts';
 import { finding, type ClusterContext, type DoctorContext } from '../context.ts';
 import type { DoctorFinding, Subject } from '../facts.ts';
 import { FREQUENT_RETENTION } from './frequent-plan.ts';
 import { isFrequentJob, jobIntervalMs } from './job-interval.ts';
 import { jobRetention, maxRetainedCount } from './retention.ts';
-
-const DAY_MS = 86_400_000;
 
 export function checkFrequentJobs({ clusters }: DoctorContext): DoctorFinding[] {
   return clusters.flatMap((cluster) => {

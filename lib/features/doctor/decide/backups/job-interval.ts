@@ -1,8 +1,9 @@
 /** Classifies backup jobs by how often they run. Pure. */
 import type { BackupJob } from '../../../../model/cluster/storage.ts';
 import { longestScheduleGap } from './schedule.ts';
+import { MINUTE_MS } from '../../../../util/units.ts';
 
-const FREQUENT_MS = 15 * 60_000;
+const FREQUENT_MS = 15 * MINUTE_MS;
 
 /** The longest time between two runs; Infinity: the job has no schedule that can be parsed. */
 export function jobIntervalMs({ schedule }: BackupJob): number {

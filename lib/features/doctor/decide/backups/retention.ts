@@ -2,10 +2,8 @@
 import type { RetentionPolicy } from '../../../../model/inventory/inventory.ts';
 import type { BackupJob, Retention, StorageDefinition } from '../../../../model/cluster/storage.ts';
 import { retainingRules } from '../../../../decide/backups/prune.ts';
+import { DAY_MS, WEEK_MS } from '../../../../util/units.ts';
 
-const HOUR_MS = 3_600_000;
-const DAY_MS = 24 * HOUR_MS;
-const WEEK_MS = 7 * DAY_MS;
 /** No advice is given for a job that keeps more backups than this by count. */
 const MAX_ADVISED_COUNT = 100;
 

@@ -2,7 +2,8 @@
  * Reads a calendar event of Proxmox VE, `[WEEKDAYS] [[YEARS-]MONTHS-DAYS] [[HOURS:]MINUTES[:SECONDS]] [UTC]`, and
  * calculates the time between its runs. Pure.
  */
-const MINUTE_MS = 60_000;
+import { MINUTE_MS } from '../../../../util/units.ts';
+
 const DAY_MINUTES = 1440;
 const DAYS = ['monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday', 'sunday'];
 const SHORTHANDS: ReadonlyMap<string, string> = new Map([

@@ -1,5 +1,5 @@
 /** Checks that the API endpoints respond, belong to this cluster, and present an accepted certificate. Pure. */
-import { formatDuration } from '../../../../util/units.ts';
+import { DAY_MS, formatDuration } from '../../../../util/units.ts';
 import type { Tls } from '../../../../model/inventory/references.ts';
 import type { CertificateFacts, EndpointFacts, DoctorFinding, Subject } from '../facts.ts';
 import { finding, type ClusterContext, type DoctorContext } from '../context.ts';
@@ -7,7 +7,6 @@ import { isEndpointOfNode } from '../../../../model/cluster/node-key.ts';
 import { offlineNodes } from '../predictions/simulate.ts';
 import { listed } from '../../../../util/text.ts';
 
-const DAY_MS = 86_400_000;
 /**
  * Proxmox VE renews its certificates automatically two weeks before they expire. If less time than this is left, the
  * renewal has failed.

@@ -2,7 +2,7 @@
 import { instanceNoteOf, RENEW_IDLE_MS, whyNoInstance } from '../../../../decide/instances.ts';
 import type { Target } from '../../../../model/inventory/inventory.ts';
 import { memberName, ownNode, peerOf } from '../../../../model/inventory/mutual.ts';
-import { formatAgo } from '../../../../util/units.ts';
+import { formatAgo, HOUR_MS } from '../../../../util/units.ts';
 import { finding, protectedGuests, type DoctorContext, type GuestContext } from '../context.ts';
 import type { DoctorFinding, Subject } from '../facts.ts';
 import type { NotVerified } from '../not-verified.ts';
@@ -12,7 +12,7 @@ import { fencesOf } from '../../../../model/cluster/node-key.ts';
 import { copyCommands } from '../../../../inventory/copy-command.ts';
 
 /** A guest may be locked by its backup when its line is due. */
-const SILENT_MS = RENEW_IDLE_MS + 2 * 3_600_000;
+const SILENT_MS = RENEW_IDLE_MS + 2 * HOUR_MS;
 
 function guestsOn(context: DoctorContext, { cluster }: Target): GuestContext[] {
   return protectedGuests(context).filter(({ at, detail }) => at?.cluster === cluster && detail !== null);

@@ -5,7 +5,7 @@ import {
   requiredMappingPaths,
 } from '../../../../model/cluster/resource-mappings.ts';
 import { heldAt, STANDARD_PATHS } from '../../../../model/cluster/privileges.ts';
-import { formatDuration } from '../../../../util/units.ts';
+import { DAY_MS, formatDuration } from '../../../../util/units.ts';
 import { nextVmid } from '../../../../decide/copies/next-copy.ts';
 import { isGuardEnforced } from '../../../../decide/copies/ha-guard.ts';
 import { needsNoGuard } from '../../../../decide/proof/autostart-block.ts';
@@ -18,7 +18,7 @@ import { groupBy } from '../../../../util/lists.ts';
 import { backupStoragesIn } from '../../../../model/inventory/backup-storages.ts';
 
 const GUEST_PURPOSE = 'view, back up, stop and copy guests';
-const EXPIRY_WARNING_MS = 30 * 86_400_000;
+const EXPIRY_WARNING_MS = 30 * DAY_MS;
 
 /** Privileges that ProxWarden does not need, and that would do the most damage if the token were stolen. */
 const DANGEROUS_PRIVILEGES = [

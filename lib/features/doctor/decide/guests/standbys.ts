@@ -6,7 +6,7 @@ import { guestLabel, isTask } from '../../../../model/cluster/guest-kind.ts';
 import { standbyVmids } from '../../../../model/copies/standby.ts';
 import { DRILL_POOL, leavePoolCommand } from '../../../../model/cluster/roles.ts';
 import { listed } from '../../../../util/text.ts';
-import { formatAgo, formatDuration, formatSize } from '../../../../util/units.ts';
+import { formatAgo, formatDuration, formatSize, HOUR_MS } from '../../../../util/units.ts';
 import { isLagAccepted, standbyLagMs } from '../../../../decide/standby/lag.ts';
 import { standbyOutlook } from './standby-outlook.ts';
 import { destroyStandbyCommand } from '../../../../decide/standby/modified.ts';
@@ -21,7 +21,7 @@ import { grantPrivilegesCommand } from '../cluster/privileges.ts';
 import { finding, type ClusterContext, type GuestContext, type DoctorContext } from '../context.ts';
 
 /** A new backup should have been restored to the standby within this time. */
-const FRESH_MS = 3 * 3_600_000;
+const FRESH_MS = 3 * HOUR_MS;
 /** A restore that takes longer than this is worth a standby; a shorter one isn't. */
 const SLOW_RESTORE_MS = 120_000;
 const SHORT_MS = 15_000;

@@ -11,6 +11,7 @@ import { withConfirmation } from '../../../../decide/nodes/simulate-confirmation
 import { ruleOf } from '../../../../model/gate-rules.ts';
 import { INTERNAL } from '../../../../model/internal.ts';
 import { shellWord } from '../../../../util/text.ts';
+import { HOUR_MS } from '../../../../util/units.ts';
 
 export type ManualOutcome = Pick<
   Consequence,
@@ -99,7 +100,7 @@ function manualFailoverCommand(name: string, { backup }: FailoverRequest): strin
   const loss =
     backup === undefined
       ? ''
-      : ` --backup ${shellWord(backup.volid)} --accept-data-loss ${Math.ceil(backup.acceptAgeMs / 3_600_000)}h`;
+      : ` --backup ${shellWord(backup.volid)} --accept-data-loss ${Math.ceil(backup.acceptAgeMs / HOUR_MS)}h`;
   return `proxwarden failover ${name}${loss}`;
 }
 

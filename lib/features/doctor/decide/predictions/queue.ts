@@ -3,8 +3,7 @@ import type { Limits } from '../../../../model/inventory/inventory.ts';
 import type { RecoveryEstimate } from '../../../../decide/times/estimates.ts';
 import { BOOT_ORDER_WAIT_MAX_MS, startsBefore } from '../../../../decide/target/boot-order.ts';
 import type { Startup } from '../../../../model/cluster/guest-config.ts';
-
-const HOUR_MS = 3_600_000;
+import { HOUR_MS } from '../../../../util/units.ts';
 
 /** A guest in the queue. Times are milliseconds since the node failed, or since the operator's confirmation. */
 export interface QueuedFailover {

@@ -9,10 +9,9 @@ import { parseGuestNotes, roleOf, type GuestRole } from '../../../../model/copie
 import { parseStandby } from '../../../../model/copies/standby.ts';
 import type { PveApi } from '../../../../pve/api.ts';
 import { DRILL_POOL } from '../../../../model/cluster/roles.ts';
-import { formatAgo } from '../../../../util/units.ts';
+import { DAY_MS, formatAgo } from '../../../../util/units.ts';
 import type { CreatedResources } from './created-resources.ts';
 
-const DAY_MS = 86_400_000;
 const RUN_ONCE = 'proxwarden check-and-failover';
 
 export interface LocalRecords {

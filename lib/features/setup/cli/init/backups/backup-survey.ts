@@ -31,10 +31,11 @@ import type { CallOptions } from '../../../../../pve/http/transport.ts';
 import { plainText } from '../../../../../util/text.ts';
 import { connectCluster } from '../../../../../cli/connect.ts';
 import type { InitContext } from '../types.ts';
+import { DAY_MS } from '../../../../../util/units.ts';
 
 const MAX_PARALLEL_REQUESTS = 4;
 /** Another machine's job is visible in a guest's newest backups if it runs at least weekly. */
-const [RECENT_BACKUPS, RECENT_MS] = [3, 8 * 86_400_000];
+const [RECENT_BACKUPS, RECENT_MS] = [3, 8 * DAY_MS];
 
 export interface BackupJobRequest {
   readonly cluster: string;
