@@ -33,6 +33,7 @@ import { instanceStatus } from '../tell/views/instances.ts';
 import { runningTwice } from '../decide/copies/old-copies.ts';
 import { revisionOf } from '../model/inventory/checkout.ts';
 import { syncWarnings } from '../tell/views/checkout.ts';
+import { nodeKey } from '../model/cluster/node-key.ts';
 
 /** How many ended operations are listed, newest last. */
 const RECENT_OPERATIONS = 5;
@@ -110,7 +111,7 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
         const isAway = current?.cluster !== home?.cluster || current?.node !== home?.node;
         const canReturn = isAway && isHomeOnline && verdict?.kind === 'healthy';
         return home !== null && canReturn && !busy.has(container) && isSelected(container)
-          ? [{ container, home: `${home.cluster}/${home.node}` }]
+          ? [{ container, home: nodeKey(home) }]
           : [];
       },
     ),

@@ -9,6 +9,7 @@ import { limitGate } from './limits.ts';
 import { isNodeOnline } from '../model/cluster/node-online.ts';
 import { plannedCopyOf } from './target/restore-slots.ts';
 import { stopAt } from './gate.ts';
+import { nodeKey } from '../model/cluster/node-key.ts';
 
 /**
  * Makes one decision per request, by priority. Capacity reserved for one guest is unavailable to the next. One command
@@ -36,7 +37,7 @@ export function decideBatch(
     });
     if (decision?.action == null) return decision ?? [];
     const { from, sourceAlive } = decision.action;
-    const node = sourceAlive ? null : `${from.cluster}/${from.node}`;
+    const node = sourceAlive ? null : nodeKey(from);
     // The last hour's automatic failovers don't count: an operator may want to continue where they stopped.
     const counted = { ...state, failovers: [], failoversOff: [] };
     const gate = limitGate({ ...input, state: counted, decidedNow: isLimited ? decidedNow : [] }, node);

@@ -4,7 +4,7 @@ import type { Inventory } from '../model/inventory/inventory.ts';
 import { closestMatch } from '../inventory/problems.ts';
 import { plainText } from '../util/text.ts';
 import { Reason, type Suspension, type State } from '../model/state/state.ts';
-import { parseNodeKey } from '../model/cluster/node-key.ts';
+import { nodeKey, parseNodeKey } from '../model/cluster/node-key.ts';
 
 /**
  * Merges a new suspension into the existing one. Repeating a suspension never shortens it: an operator who ran `pause`
@@ -20,11 +20,9 @@ export function mergeSuspensions(present: Suspension | null | undefined, added: 
 /** All nodes (`cluster/node`) that the inventory names or that have been seen. */
 function knownNodes(inventory: Inventory, state: State): string[] {
   const named = Object.values(inventory.clusters).flatMap(({ name, nodes }) =>
-    Object.keys(nodes).map((node) => `${name}/${node}`),
+    Object.keys(nodes).map((node) => nodeKey({ cluster: name, node })),
   );
-  const targets = Object.values(inventory.guests).flatMap(({ nodes }) =>
-    nodes.map(({ cluster, node }) => `${cluster}/${node}`),
-  );
+  const targets = Object.values(inventory.guests).flatMap(({ nodes }) => nodes.map(nodeKey));
   return [...new Set([...named, ...targets, ...Object.keys(state.lastSeenOnline)])].toSorted();
 }
 

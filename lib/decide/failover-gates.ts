@@ -41,6 +41,7 @@ import { backupStoragesText } from '../model/inventory/backup-storages.ts';
 import { homeOf } from './copies/home.ts';
 import { archiveOf } from '../model/cluster/volid.ts';
 import { inspectNodeAdvice } from './nodes/power-off-advice.ts';
+import { nodeKey } from '../model/cluster/node-key.ts';
 
 export function unobservedClusterGate({ name, cluster: home }: ProtectedGuest, other: Copy): Gate {
   return fail(
@@ -135,7 +136,7 @@ export function proofGate(
       'proof',
       `${key} ${sourceStoppedBy(input, view, other) === undefined ? 'will be stopped' : 'is stopped'}, and its node must confirm that (proof: ${PROOF_NAMES[2]})`,
     );
-  const where = `${other.cluster}/${other.node}`;
+  const where = nodeKey(other);
   // An operator who requests the failover may have repaired the device.
   const backoff = input.request === undefined ? fenceBackoffReason(input.state, where, now) : null;
   const fenced = whyNotFence(input, view, other.node, input.request?.mode === 'by-hand') ?? backoff;

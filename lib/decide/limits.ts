@@ -7,6 +7,7 @@ import { pass, fail } from './gate.ts';
 import type { GuestCase } from './decision-input.ts';
 import { counted } from '../util/text.ts';
 import { DAY_MS, HOUR_MS } from '../util/units.ts';
+import { nodeKey } from '../model/cluster/node-key.ts';
 
 /**
  * The guest's automatic failovers of the last 24 hours. Those with a future time count too: the clock was set back, so
@@ -48,9 +49,7 @@ export function nodeNeedingFence(input: GuestCase): string | null {
   const probes = observation.probes[guest.name] ?? [];
   const proof = proofOf({ ...input, copy: current, probes });
   // If the proof is still insufficient, nothing moves until a fence or an operator confirms that the node is off.
-  return isProofSufficient(proof, guest.failover) && proof.level < 3
-    ? null
-    : `${current.cluster}/${current.node}`;
+  return isProofSufficient(proof, guest.failover) && proof.level < 3 ? null : nodeKey(current);
 }
 
 type FailoverCounts = Pick<State, 'failovers' | 'failoversOff'>;

@@ -10,6 +10,7 @@ import { nodesToConfirmTogether } from './nodes/wrong-plug.ts';
 import { decideBatch } from './batch-request.ts';
 import { ruleOf } from '../model/gate-rules.ts';
 import { tooOldBackup } from './gate.ts';
+import { nodeKey } from '../model/cluster/node-key.ts';
 
 export interface NodeDown extends Target {
   /**
@@ -37,7 +38,7 @@ export function nodesDown(situation: Situation, decisions: readonly Decision[]):
       ? [{ container, cluster: current.cluster, node: current.node }]
       : [];
   });
-  return [...groupBy(waiting, ({ cluster, node }) => `${cluster}/${node}`)].flatMap(([place, guests]) => {
+  return [...groupBy(waiting, nodeKey)].flatMap(([place, guests]) => {
     const [first] = guests;
     if (first === undefined) return [];
     const { cluster, node } = first;
@@ -62,5 +63,5 @@ export function wouldAcceptConfirmation(
   const hasPower = observation.clusters[cluster]?.fences.some(
     (read) => read.node === node && read.power === 'on',
   );
-  return hasPower !== true && nodesToConfirmTogether(state, `${cluster}/${node}`).length === 0;
+  return hasPower !== true && nodesToConfirmTogether(state, nodeKey({ cluster, node })).length === 0;
 }

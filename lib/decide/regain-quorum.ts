@@ -8,7 +8,7 @@ import { findOffReading, switchesPower } from '../model/inventory/fence.ts';
 import { MAX_CLOCK_SKEW_MS } from '../model/state/clock-skew.ts';
 import type { Inventory, Target } from '../model/inventory/inventory.ts';
 import type { BootedAlone, OffSince } from '../model/cluster/two-node.ts';
-import { fencesOf } from '../model/cluster/node-key.ts';
+import { fencesOf, nodeKey } from '../model/cluster/node-key.ts';
 import type { ClusterView, Observation } from '../model/cluster/observation.ts';
 import type { FenceStatus } from '../model/cluster/fence-status.ts';
 import { labelWithName } from '../model/rehearsal.ts';
@@ -65,7 +65,7 @@ export function observedPeerPower(
   const isReachable =
     view.nodes.some((candidate) => candidate.name === node && showsSignOfLife(candidate)) ||
     (view.bootedAlone?.other === node && view.bootedAlone.otherAnswers) ||
-    poweredNodes(state, view).includes(`${view.cluster}/${node}`);
+    poweredNodes(state, view).includes(nodeKey({ cluster: view.cluster, node }));
   return isReachable ? 'on' : combinedPower(inventory, view, node);
 }
 
@@ -176,7 +176,7 @@ function whyPeerMayHaveRun(
   const place = { cluster, node: other };
   const fences = fencesOf(inventory, place).filter(switchesPower);
   if (fences.length === 0) return `${other} has no fence device`;
-  if (unverifiedFences(state, `${cluster}/${other}`, fences).length > 0)
+  if (unverifiedFences(state, nodeKey({ cluster, node: other }), fences).length > 0)
     return `the plug of ${other} has never been seen to power off that node`;
   const power = combinedPower(inventory, view, other);
   if (power !== 'off')

@@ -8,6 +8,7 @@ import { powerOffAdvice } from './nodes/power-off-advice.ts';
 import type { ClusterView } from '../model/cluster/observation.ts';
 import type { FailoverAction, Gate, Copy } from '../model/decision.ts';
 import { outdatedAt } from '../model/cluster/outdated-view.ts';
+import { nodeKey } from '../model/cluster/node-key.ts';
 
 /**
  * Classifies the source as online (stop it and back it up), failed (prove it off and use an existing backup), or in
@@ -83,7 +84,7 @@ function unreachableSourceGate(
     return fail(
       'source',
       `node ${node} is online in the cluster, but its API does not respond`,
-      `restart pveproxy on ${node}, or ${powerOffAdvice(inventory, `${view.cluster}/${node}`)}`,
+      `restart pveproxy on ${node}, or ${powerOffAdvice(inventory, nodeKey({ cluster: view.cluster, node }))}`,
     );
   return pass('source', `node ${node} does not respond`);
 }

@@ -11,7 +11,7 @@ import { apiResponds } from '../model/cluster/node-online.ts';
 import { recordWrongPlugs } from './nodes/wrong-plug.ts';
 import type { Observation } from '../model/cluster/observation.ts';
 import type { Gate, Copy } from '../model/decision.ts';
-import { parseNodeKey } from '../model/cluster/node-key.ts';
+import { nodeKey, parseNodeKey } from '../model/cluster/node-key.ts';
 
 /** The state's suspensions, and the guest's current copy. */
 export interface SuspensionInput {
@@ -99,7 +99,7 @@ export function nodeInMaintenance(
   { state, observation, now }: NodeSuspensionInput,
   { cluster, node }: { readonly cluster: string; readonly node: string },
 ): { readonly why: string; readonly flip: string } | null {
-  const message = state.maintenance[`${cluster}/${node}`];
+  const message = state.maintenance[nodeKey({ cluster, node })];
   if (message !== undefined)
     return {
       why: `node ${node} is in maintenance (set by ${message.by}), ${suspensionEndText(message, now)}`,
@@ -211,7 +211,6 @@ export function endMaintenance(state: State, key: string): void {
   delete state.maintenance[key];
   for (const [name, record] of Object.entries(state.containers)) {
     const at = record.current;
-    if (name === key || (at !== null && `${at.cluster}/${at.node}` === key))
-      state.containers[name] = resetCounts(record);
+    if (name === key || (at !== null && nodeKey(at) === key)) state.containers[name] = resetCounts(record);
   }
 }

@@ -2,6 +2,7 @@
 import { formatDuration } from '../util/units.ts';
 import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
 import { getOwn } from '../util/lists.ts';
+import { nodeKey } from '../model/cluster/node-key.ts';
 
 type ChangeKind = 'loses' | 'gains' | 'changes' | 'everything';
 
@@ -164,7 +165,7 @@ function asWritten(guest: ProtectedGuest | undefined): object | undefined {
   const { cluster: home, nodes } = guest;
   return {
     ...guest,
-    nodes: nodes.map(({ cluster, node }) => (cluster === home ? node : `${cluster}/${node}`)),
+    nodes: nodes.map(({ cluster, node }) => (cluster === home ? node : nodeKey({ cluster, node }))),
   };
 }
 

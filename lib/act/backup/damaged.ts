@@ -17,6 +17,7 @@ import { protectBackup, releaseReplacedBackup } from './protect.ts';
 import { CancelledError } from '../operation/outcome.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { hasSeveralStorages, isSameBackup } from '../../model/inventory/backup-storages.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** How often a node tries the archive if there is no other node. */
 const TRIES_PER_NODE = 2;
@@ -67,7 +68,8 @@ export async function prepareRestoreRetry(
     const is = `${node} cannot read ${volid} (${why}), and no other node is left to try`;
     await switchToNextBackup(context, action, { ...readFailure, volid, is }, warn).catch(
       async (ended: unknown) => {
-        if (ended instanceof CancelledError) await recordUnreadable(context, volid, `${cluster}/${node}`);
+        if (ended instanceof CancelledError)
+          await recordUnreadable(context, volid, nodeKey({ cluster, node }));
         throw ended;
       },
     );

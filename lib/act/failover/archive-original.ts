@@ -32,6 +32,7 @@ import { yieldingToFailover } from '../operation/yield-to-failover.ts';
 import { recordKeptArchive, releaseKeptArchive } from '../backup/kept-archives.ts';
 import { listBackupsOf, reusableArchive, testRecord } from '../copy/original-facts.ts';
 import { backupOmissions } from '../../decide/target/omissions.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** How long a backup server gets to verify a new snapshot, if there is no space for a test restore. */
 const SERVER_VERIFICATION_MS = 15 * MINUTE_MS;
@@ -197,7 +198,7 @@ async function restoreForTest(
     ...guest.failover,
     // Unlike root, a token leaves out the node's paths.
     restoreVia: mayDisconnect && !config.privileged ? 'api' : guest.failover.restoreVia,
-    nodeStorages: { [`${cluster}/${node}`]: { restoreStorage: storage, mountStorage } },
+    nodeStorages: { [nodeKey({ cluster, node })]: { restoreStorage: storage, mountStorage } },
     // The test copy never starts, so it may lack anything.
     acceptLoss: [
       ...backupOmissions(config).map(({ name }) => name),

@@ -34,7 +34,7 @@ import { rollBack } from './rollback.ts';
 import { runHooks } from '../operation/hooks.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { acquireRestoreSlot } from '../operation/restore-slot.ts';
-import { parseNodeKey } from '../../model/cluster/node-key.ts';
+import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import { hasBegun, isPastSafeRollback, hasTakenOver, phaseOf } from '../../model/phase.ts';
 import { archiveOriginal, archiveStepNames } from './archive-original.ts';
@@ -226,7 +226,7 @@ async function countForLimits(
   const own = {
     at: op.createdAt,
     container: op.container,
-    node: isOff ? `${cluster}/${node}` : null,
+    node: isOff ? nodeKey({ cluster, node }) : null,
     now,
   };
   let others = 0;

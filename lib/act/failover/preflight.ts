@@ -26,6 +26,7 @@ import { blockingGate } from '../../decide/gate.ts';
 import { isConfirmedFailover, repeatFailedReads } from '../operation/repeat-reads.ts';
 import { newerBackupDoubt, newerBackupWithOtherMac } from '../../decide/backups/storages.ts';
 import { warning, type StepNote } from '../../model/step-note.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /**
  * Repeats the decision on fresh data. Throws CancelledError if the failover is no longer needed, and BlockedError if a
@@ -109,7 +110,7 @@ function startChecksEarly(
   if (fence.length === 0 || isPastFence || timeouts === undefined) return;
   for (const [name, { current }] of Object.entries(state.read().containers)) {
     const guest = inventory.guests[name];
-    const isOnNode = current !== null && fence.includes(`${current.cluster}/${current.node}`);
+    const isOnNode = current !== null && fence.includes(nodeKey(current));
     if (isOnNode && name !== op.container && guest !== undefined && guest.mode !== 'off')
       prestartChecks(guest, runtime, timeouts);
   }

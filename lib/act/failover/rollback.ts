@@ -45,7 +45,7 @@ import { errorToCause, ActionRequiredError, type OperationOutcome } from '../ope
 import { hasCompetingCopy } from '../copy/start/competing-copy.ts';
 import { restartSource, stopSource } from '../original/source.ts';
 import { HiddenClusterError } from '../copy/start/start-gate.ts';
-import { fencesOf } from '../../model/cluster/node-key.ts';
+import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import { beginRollback, hasBegun, stepsAt, hasTakenOver } from '../../model/phase.ts';
 import { plannedSource } from '../../model/copies/copy-source.ts';
@@ -95,9 +95,7 @@ export async function rollBack(
       },
       async run(c) {
         const message: string[] = [];
-        const byNode = new Map(
-          unproven.map((candidate) => [`${candidate.cluster}/${candidate.node}`, candidate]),
-        );
+        const byNode = new Map(unproven.map((candidate) => [nodeKey(candidate), candidate]));
         for (const candidate of byNode.values())
           if (mayPowerOff(c, candidate)) message.push(await fenceUnreachableTarget(c, candidate));
         return message.join('; ');
@@ -231,7 +229,7 @@ export async function fenceUnreachableTarget(
 }
 
 function recoverNodeAdvice({ inventory }: OperationContext, { cluster, node }: Target): string {
-  return `bring ${node} back online, or ${powerOffAdvice(inventory, `${cluster}/${node}`)}`;
+  return `bring ${node} back online, or ${powerOffAdvice(inventory, nodeKey({ cluster, node }))}`;
 }
 
 /** `todo`: the operator's next step. */

@@ -5,7 +5,7 @@ import { formatUntil } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
 import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
 import { clearAlarmIfConfirmed, nodesToConfirmTogether } from '../../decide/nodes/wrong-plug.ts';
-import { fencesOf } from '../../model/cluster/node-key.ts';
+import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import type { State } from '../../model/state/state.ts';
 
 export interface NodeRef {
@@ -27,7 +27,7 @@ export type ConfirmContext = Pick<ActContext, 'inventory' | 'runtime' | 'state' 
 export function resolveNode(inventory: Inventory, named: string): NodeRef {
   const found = Object.values(inventory.clusters).flatMap((cluster) =>
     Object.keys(cluster.nodes)
-      .filter((node) => named === node || named === `${cluster.name}/${node}`)
+      .filter((node) => named === node || named === nodeKey({ cluster: cluster.name, node }))
       .map((node): NodeRef => ({ cluster: cluster.name, node })),
   );
   const [only, second] = found;
@@ -78,7 +78,7 @@ export async function confirmNodeOff(
   const { cluster, node } = place;
   const { validMs, notes } = await checkConfirmable(context, place, despitePower);
   const at = runtime.clock.now();
-  const key = `${cluster}/${node}`;
+  const key = nodeKey({ cluster, node });
   const before = nodesToConfirmTogether(state.read(), key);
   const after = await state.update((s) => {
     admit?.(s);

@@ -6,6 +6,7 @@ import { beginRollback, hasRequestedStart, phaseOf } from '../../model/phase.ts'
 import type { ActContext } from '../operation/context.ts';
 import { lostQuorum } from '../operation/steps.ts';
 import { isConfirmedFailover } from '../operation/repeat-reads.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** The running operations that move a guest away from this node because the node has failed. */
 export function operationsRelyingOnFence(
@@ -56,7 +57,7 @@ export async function revokeFenceProof(
   place: Target,
   waiting: readonly Operation[],
 ): Promise<readonly Operation[]> {
-  const key = `${place.cluster}/${place.node}`;
+  const key = nodeKey(place);
   const isConfirmed = state.read().fenceConfirmed[key] !== undefined;
   const undoing = { kind: 'cancelled', cause: `${place.node} was powered on with \`fence on\`` } as const;
   try {

@@ -12,7 +12,7 @@ import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
 import type { FenceDriver } from '../../fence/switch.ts';
 import { repeatUnansweredChecks } from '../../observe/checks/check-timeouts.ts';
 import { beginFenceAttempt, manualFenceAdvice, endFenceAttempt } from './shared-attempt.ts';
-import { fencesOf } from '../../model/cluster/node-key.ts';
+import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import { switchPower } from './switch-power.ts';
 import { isPaired, peerKey } from '../../decide/nodes/pair.ts';
 
@@ -36,7 +36,7 @@ export async function fenceNode(
   const { inventory, runtime } = context;
   const { cluster, node } = at;
   const drivers = fenceDrivers(fencesOf(inventory, at), runtime);
-  const place = `${cluster}/${node}`;
+  const place = nodeKey({ cluster, node });
   const off = await beginFenceAttempt({
     context,
     guest,
@@ -70,7 +70,7 @@ async function powerOff(
 ): Promise<string> {
   const { runtime, state, signal } = context;
   const { cluster, node } = at;
-  const place = `${cluster}/${node}`;
+  const place = nodeKey({ cluster, node });
   const failures: string[] = [];
   for (const [index, driver] of drivers.entries()) {
     // While an earlier driver was tried, the node may have recovered, or another node may have gone offline.

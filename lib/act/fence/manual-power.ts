@@ -19,7 +19,7 @@ import { viewOf } from './overview.ts';
 import { createPveFence } from './pve.ts';
 import { createSshFence } from './ssh.ts';
 import type { NodeRef } from './confirm.ts';
-import { fencesOf } from '../../model/cluster/node-key.ts';
+import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import { operationsToCancel, revokeFenceProof } from './dependent-operations.ts';
 import { switchPower } from './switch-power.ts';
 import { isPaired, peerKey, type PairedCluster, witnessUrl } from '../../decide/nodes/pair.ts';
@@ -160,7 +160,7 @@ function assertNameConfirmed(
   consequences: readonly string[],
 ): void {
   const { cluster, node } = place;
-  if (yes === node || yes === `${cluster}/${node}`) return;
+  if (yes === node || yes === nodeKey({ cluster, node })) return;
   throw new InputError(
     [`this command powers ${turn} ${node}`, ...consequences].join('; ') +
       (yes === undefined ? '' : `; --yes names ${yes}, not ${node}`),
@@ -243,7 +243,7 @@ async function recordFenceAttempt(
   const othersOnline = (view?.nodes ?? []).filter((n) => n.online && n.name !== node).map((n) => n.name);
   if (witness !== null) othersOnline.push(witness.place);
   const at = runtime.clock.now();
-  await state.update((s) => void (s.fenced[`${cluster}/${node}`] = { at, othersOnline }));
+  await state.update((s) => void (s.fenced[nodeKey({ cluster, node })] = { at, othersOnline }));
 }
 
 /**
@@ -279,7 +279,9 @@ async function waitUntilOffline(
         return views.length === 1
           ? ''
           : '; no other node of the cluster responds either, so this may be the wrong plug';
-      await state.update((s) => recordFenceVerified(s, `${cluster}/${node}`, config, runtime.clock.now()));
+      await state.update((s) =>
+        recordFenceVerified(s, nodeKey({ cluster, node }), config, runtime.clock.now()),
+      );
       return '';
     }
     if (runtime.clock.now() >= until) {
@@ -303,7 +305,7 @@ async function recordPowerChange(
 ): Promise<void> {
   try {
     await state.update((s) => {
-      const record = s.fenced[`${cluster}/${node}`];
+      const record = s.fenced[nodeKey({ cluster, node })];
       if (record === undefined) return;
       if (power === 'off') record.offAt = runtime.clock.now();
       else delete record.offAt;

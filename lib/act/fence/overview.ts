@@ -12,7 +12,7 @@ import { powerSwitches, readPower } from '../../fence/driver.ts';
 import { createPveFence } from './pve.ts';
 import { createSshFence } from './ssh.ts';
 import type { NodeRef, ConfirmContext } from './confirm.ts';
-import { fencesOf } from '../../model/cluster/node-key.ts';
+import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 
 export interface FenceRow extends NodeRef {
   readonly driver: string;
@@ -70,7 +70,7 @@ async function rowsOf(
     const { power, detail } = await readPower(driver, runtime.clock, signal);
     return [row(power, detail, switchProblem(power, online))];
   }
-  const key = `${place.cluster}/${place.node}`;
+  const key = nodeKey(place);
   switch (config.driver) {
     case 'ha-watchdog': {
       if (view === null || view.via === null) return [row('unknown', 'no quorate node responds')];

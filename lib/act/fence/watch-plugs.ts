@@ -5,7 +5,7 @@
 import { distrustFences, waitsForRehearsal } from '../../decide/nodes/wrong-plug.ts';
 import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
-import { fencesOf } from '../../model/cluster/node-key.ts';
+import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { ActContext } from '../operation/context.ts';
 import { nodeResponds } from '../operation/steps.ts';
@@ -26,7 +26,7 @@ export async function watchPlugs(context: ActContext, { clusters }: Observation)
   );
   await Promise.all(
     online.map(async (target) => {
-      const place = `${target.cluster}/${target.node}`;
+      const place = nodeKey(target);
       if (waitsForRehearsal(state, place) || !(await misreports(context, target))) return;
       await context.state.update((s) => distrustFences(s, place, context.runtime.clock.now()));
       const text = `the fence device of ${target.node} reports power off while the node responds; the device is not trusted until \`proxwarden rehearse ${target.node}\` passes`;

@@ -13,6 +13,7 @@ import { formatDuration, MINUTE_MS } from '../../util/units.ts';
 import { waitingFor } from '../../util/waits.ts';
 import type { ActContext } from './context.ts';
 import { failoverNodeCommand } from '../../decide/nodes/failover-advice.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** The remaining nodes are slow just when one has failed, so a confirmed failover repeats its reads for this long. */
 export const REPEAT_LIMIT_MS = 30 * MINUTE_MS;
@@ -74,7 +75,7 @@ export class ReadWatch<Context extends ActContext> {
 }
 
 export async function deleteConfirmation({ state }: ActContext, { cluster, node }: Target): Promise<void> {
-  await state.update((s) => void delete s.fenceConfirmed[`${cluster}/${node}`]);
+  await state.update((s) => void delete s.fenceConfirmed[nodeKey({ cluster, node })]);
 }
 
 function unansweredReads({ apis }: ActContext): number {

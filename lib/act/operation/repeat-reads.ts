@@ -3,7 +3,7 @@
  * by the next run, but nothing would repeat an operator's request.
  */
 import { confirmationStatus } from '../../decide/nodes/confirmed-off.ts';
-import { fencesOf } from '../../model/cluster/node-key.ts';
+import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
@@ -104,7 +104,7 @@ export function repeating({ name, run }: Step, target?: Target): Step {
 function expiredConfirmationError(context: OperationContext, from: Target): RequestEndedError | null {
   const { op, inventory, state, runtime } = context;
   const leftMsAt = (at: number): number | undefined =>
-    confirmationStatus(`${from.cluster}/${from.node}`, fencesOf(inventory, from), state.read(), at)?.leftMs;
+    confirmationStatus(nodeKey(from), fencesOf(inventory, from), state.read(), at)?.leftMs;
   if ((leftMsAt(op.createdAt) ?? 0) === 0 || leftMsAt(runtime.clock.now()) !== 0) return null;
   return new RequestEndedError(`the confirmation that ${from.node} is powered off has expired`, {
     hint: `if ${from.node} is still powered off, confirm that again with \`${failoverNodeCommand(inventory, from)}\``,

@@ -1,6 +1,6 @@
 /** Records when each replication job last ran. Only its source node knows that, and a failed node cannot be queried. */
 import { apiResponds } from '../../model/cluster/node-online.ts';
-import { parseNodeKey } from '../../model/cluster/node-key.ts';
+import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { mayReplicate, type Replica } from '../../model/cluster/replication.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
@@ -17,7 +17,7 @@ export async function rememberReplicas(context: ActContext, observation: Observa
   const now = runtime.clock.now();
   const sources = Object.values(inventory.guests).flatMap(({ name, mode }) => {
     const current = containers[name]?.current ?? null;
-    return mode === 'protect' && current !== null ? [`${current.cluster}/${current.node}`] : [];
+    return mode === 'protect' && current !== null ? [nodeKey(current)] : [];
   });
   const due = [...new Set(sources)].filter((key) => {
     const { cluster, node } = parseNodeKey(key);

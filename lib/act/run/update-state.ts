@@ -41,6 +41,7 @@ import { reportGuestChanges, remindStillStopped } from './report-guest.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import { otherInstance } from '../../decide/instances.ts';
 import { isAlreadyCounted } from '../../decide/health/check-intervals.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** An alert is sent when the health of all guests has been inconclusive for this long. */
 const INCONCLUSIVE_ALERT_MS = 600_000;
@@ -194,7 +195,8 @@ function recordClusters(s: State, inventory: Inventory, observation: Observation
     recordNodeStops(s, view, observation.at);
     recordReachability(s, view, inventory, observation.at);
     for (const node of view.nodes)
-      if (node.version !== undefined) s.nodeVersions[`${view.cluster}/${node.name}`] = node.version;
+      if (node.version !== undefined)
+        s.nodeVersions[nodeKey({ cluster: view.cluster, node: node.name })] = node.version;
     updateWatchdogs(s.watchdogs, view, watchdogNodes(inventory, view.cluster));
     const { standalone } = view;
     if (view.via !== null) {

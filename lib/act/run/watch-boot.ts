@@ -24,6 +24,7 @@ import { olderCopyFinding } from '../original/returned.ts';
 import { reconcile } from './reconcile.ts';
 import { powerOffManually } from '../fence/manual-power.ts';
 import { fenceRows } from '../fence/overview.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 const POLL_MS = 2_000;
 /** The delay after a failed attempt. Each attempt leaves a journal. */
@@ -77,7 +78,7 @@ export async function planBootWatch(
   const readings = (await fenceRows(context, [place])).flatMap((row) => (row.switches ? [row.power] : []));
   const wasOff = readings.includes('off') && !readings.includes('on');
   const mayCut = wasOff && !keepPower;
-  const delay = state.read().pairChecks?.[`${cluster}/${place.node}`]?.onbootDelay;
+  const delay = state.read().pairChecks?.[nodeKey({ cluster, node: place.node })]?.onbootDelay;
   if (mayCut && delay !== undefined && delay < ONBOOT_DELAY_SECONDS)
     throw new BlockedError(
       `refusing to power on ${place.node}: its start delay is only ${delay} s, so it would start the old copies of ${listed(guests.map(({ name }) => name))}`,

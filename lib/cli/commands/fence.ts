@@ -11,6 +11,7 @@ import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { table } from '../../tell/formats/tables.ts';
 import type { CommonArgs } from '../directories.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 interface FenceArgs extends CommonArgs {
   readonly dryRun: boolean;
@@ -86,7 +87,7 @@ function print({ io }: Invocation, action: 'status' | 'test', rows: readonly Fen
   return table(
     ['NODE', 'DRIVER', 'POWER', ...(test ? ['TEST'] : []), 'DETAIL'],
     rows.map((r) => [
-      `${r.cluster}/${r.node}`,
+      nodeKey(r),
       r.driver,
       r.power,
       ...(test ? [r.problem === null ? 'ok' : 'FAILED'] : []),

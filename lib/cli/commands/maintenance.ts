@@ -23,6 +23,7 @@ import {
 import { toJson } from '../../tell/formats/json.ts';
 import { formatAgo } from '../../util/units.ts';
 import { warnThatStateIsLocal } from '../instances.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 const ACTIONS = ['begin', 'list', 'end'];
 
@@ -105,7 +106,7 @@ async function begin(
   const inHand = describeRunningOperations(openOperations(store.dir, { clock }).running()).filter(
     ({ container }) => {
       const at = state.containers[container]?.current;
-      return keys.includes(container) || (at != null && keys.includes(`${at.cluster}/${at.node}`));
+      return keys.includes(container) || (at != null && keys.includes(nodeKey(at)));
     },
   );
   if (work.args.json) io.out(toJson({ maintenance: pick(state, keys), inHand }));

@@ -6,13 +6,14 @@ import type { State } from '../../model/state/state.ts';
 import { formatSpan } from '../../util/units.ts';
 import { mayHaveVmid } from '../copies/clusters-and-vmids.ts';
 import type { GuestWithCopy } from './job-coverage.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** The replicas that the copy's node reported last. Later runs of their jobs are not known. */
 export function rememberedReplicas(
   { replicas }: Pick<State, 'replicas'>,
   { cluster, node }: Pick<Copy, 'cluster' | 'node'>,
 ): readonly Replica[] {
-  return replicas?.[`${cluster}/${node}`]?.found ?? [];
+  return replicas?.[nodeKey({ cluster, node })]?.found ?? [];
 }
 
 /** Describes the copy's newest replica if it is newer than the backup; otherwise null. */

@@ -12,7 +12,7 @@ import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts'
 import { listed } from '../../util/text.ts';
 import { clustersOf } from '../copies/clusters-and-vmids.ts';
 import { macMismatch } from './identity.ts';
-import { parseNodeKey } from '../../model/cluster/node-key.ts';
+import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 
 type Seen = Pick<Observation, 'clusters' | 'backups' | 'unlisted'>;
 type Location = Pick<Copy, 'cluster' | 'node' | 'vmid'>;
@@ -38,7 +38,7 @@ export function backupDestinations(
       const here = activeStorage(seen, copy, storage);
       return here?.content.includes('backup') !== true || isGroupOfAnother(guest, copy, storage, seen, macs)
         ? []
-        : [{ storage, isLocal: !here.shared || here.host === `${copy.cluster}/${copy.node}` }];
+        : [{ storage, isLocal: !here.shared || here.host === nodeKey(copy) }];
     })
     .toSorted((a, b) => Number(a.isLocal) - Number(b.isLocal));
 }

@@ -7,7 +7,7 @@ import { storageOf, volidOnStorage } from '../../model/cluster/volid.ts';
 import { storageInCluster } from '../../model/inventory/backup-storages.ts';
 import { standbyVmids } from '../../model/copies/standby.ts';
 import { usesDerivedVmids, poolIndex } from '../../model/inventory/vmid-pool.ts';
-import { parseNodeKey } from '../../model/cluster/node-key.ts';
+import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 
 /** The guest's home cluster, its target clusters, and its last known cluster. Without duplicates, home first. */
 export function clustersOf(
@@ -86,7 +86,7 @@ export function guestForCluster(guest: ProtectedGuest, cluster: string): Protect
 /** The guest's entry for a copy on one node: `failover.restoreStorage` and `mountStorage` name that node's storages. */
 export function guestForTarget(guest: ProtectedGuest, { cluster, node }: Target): ProtectedGuest {
   const inCluster = guestForCluster(guest, cluster);
-  const onNode = guest.failover.nodeStorages?.[`${cluster}/${node}`];
+  const onNode = guest.failover.nodeStorages?.[nodeKey({ cluster, node })];
   return onNode === undefined ? inCluster : { ...inCluster, failover: { ...inCluster.failover, ...onNode } };
 }
 
@@ -128,7 +128,7 @@ export function isSameVmid(a: Pick<Copy, 'cluster' | 'vmid'>, b: Pick<Copy, 'clu
 
 /** The target's name: `pve2`, or `attic/pve2` in another cluster than `home`. */
 export function targetLabel({ cluster, node }: Target, home: string): string {
-  return cluster === home ? node : `${cluster}/${node}`;
+  return cluster === home ? node : nodeKey({ cluster, node });
 }
 
 /** The volid that the same archive has in a cluster. */

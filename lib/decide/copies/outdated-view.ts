@@ -15,6 +15,7 @@ import { STANDBY_TAG, standbyVmids } from '../../model/copies/standby.ts';
 import type { GuestState, State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';
 import { fail } from '../gate.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /**
  * The nodes that have missed the failover to a guest's current copy. Before a poll has recorded them, they are the
@@ -28,7 +29,7 @@ export function nodesThatMissedFailover(
   if (recorded?.epoch === current.epoch) return recorded.nodes;
   const others = (clusters[current.cluster]?.nodes ?? []).filter(({ name }) => name !== current.node);
   return others.flatMap(({ name }) => {
-    const place = `${current.cluster}/${name}`;
+    const place = nodeKey({ cluster: current.cluster, node: name });
     const wasOffline =
       (silent[place]?.since ?? Infinity) <= current.since || lastSeenOnline[place] === undefined;
     return wasOffline ? [name] : [];

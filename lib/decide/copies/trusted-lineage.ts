@@ -10,6 +10,7 @@ import { lineageMatchesGuest, type Lineage } from '../../model/copies/lineage.ts
 import type { Observation } from '../../model/cluster/observation.ts';
 import { isSameVmid, mayHaveVmid } from './clusters-and-vmids.ts';
 import { identifiersOf, identifyGuest, matchesIdentifiers, isDismissed, type Subject } from './identity.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 export interface LineageClaim {
   readonly cluster: string;
@@ -43,7 +44,7 @@ export function lineageClaims(
       if (doubt === null) believed.push(claim);
       else
         doubts.push(
-          `the notes of ${guestLabel({ vmid, type })} on ${cluster === guest.cluster ? node : `${cluster}/${node}`} mark it as a copy of ${guest.name} (generation ${line.epoch}), but are not trusted because ${doubt}`,
+          `the notes of ${guestLabel({ vmid, type })} on ${cluster === guest.cluster ? node : nodeKey({ cluster, node })} mark it as a copy of ${guest.name} (generation ${line.epoch}), but are not trusted because ${doubt}`,
         );
     }
   return { believed, doubts };

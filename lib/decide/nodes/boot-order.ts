@@ -7,6 +7,7 @@ import type { State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';
 import { nodesThatMissedFailover } from '../copies/outdated-view.ts';
 import { poweredNodes } from './unreachable-since.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 export interface BootOrder {
   readonly text: string;
@@ -33,7 +34,7 @@ export function bootOrder(
   const outdated = nodes.filter((node) => missed.some((entry) => entry.node === node));
   const others = nodes.filter((node) => !outdated.includes(node));
   const up = poweredNodes(state, view);
-  const isUp = (node: string): boolean => up.includes(`${cluster}/${node}`);
+  const isUp = (node: string): boolean => up.includes(nodeKey({ cluster, node }));
   const waiting = outdated.filter(isUp);
   if (outdated.length === 0 || others.length === 0 || others.some(isUp)) return null;
   // A node that does not respond may be booting.

@@ -15,6 +15,7 @@ import { waitGate } from '../gate.ts';
 import type { GuestCase } from '../decision-input.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import { powerOffAdvice } from './power-off-advice.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /**
  * A node may be configured to wait this long before it starts its guests (`startall-onboot-delay`). No task shows that.
@@ -41,7 +42,7 @@ export function bootGate(input: BootInput): Gate | null {
   // No other node can report a stand-alone node as failed, so a manual failover would be refused.
   const flip =
     view.standalone && !apiResponds(view, current.node)
-      ? `wait, or ${powerOffAdvice(input.inventory, `${current.cluster}/${current.node}`)}`
+      ? `wait, or ${powerOffAdvice(input.inventory, nodeKey(current))}`
       : `wait, or run \`proxwarden failover ${guest.name}\``;
   return waitGate(
     'boot',
@@ -69,8 +70,8 @@ function bootingNode(
   const boots = nodes.flatMap((member) => (member.online ? [member.bootedAt] : []));
   const enough = Math.min(Math.floor(nodes.length / 2), boots.length - 1);
   const since = boots.toSorted((a, b) => a - b)[enough];
-  const seenAt = state.lastSeenOnline[`${cluster}/${node}`] ?? -Infinity;
-  const cycledAt = state.powerCycles?.[`${cluster}/${node}`]?.at ?? -Infinity;
+  const seenAt = state.lastSeenOnline[nodeKey({ cluster, node })] ?? -Infinity;
+  const cycledAt = state.powerCycles?.[nodeKey({ cluster, node })]?.at ?? -Infinity;
   if (cycledAt > seenAt)
     return {
       what: `${node} was power-cycled ${formatAgo(cycledAt, now)}, and may still be booting`,

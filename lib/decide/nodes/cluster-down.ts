@@ -4,7 +4,7 @@
  */
 import { switchesPower } from '../../model/inventory/fence.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
-import { fencesOf } from '../../model/cluster/node-key.ts';
+import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';
@@ -32,7 +32,7 @@ export function clusterDownAlert(
   )
     return null;
   const off = nodes.flatMap(({ name }) => {
-    const place = `${cluster}/${name}`;
+    const place = nodeKey({ cluster, node: name });
     const at = poweredOffTime(state, place, state.lastSeenOnline[place] ?? 0);
     return at === null ? [] : [{ name, at }];
   });

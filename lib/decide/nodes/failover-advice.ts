@@ -1,6 +1,6 @@
 /** The advice for the guests of a failed node. One command confirms that the node is off and moves them all. Pure. */
 import type { Gate } from '../../model/decision.ts';
-import { fencesOf } from '../../model/cluster/node-key.ts';
+import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { switchesPower } from '../../model/inventory/fence.ts';
 import type { Inventory, Target } from '../../model/inventory/inventory.ts';
@@ -11,7 +11,7 @@ import { fenceDoubt } from './wrong-plug.ts';
 type Clusters = Pick<Inventory, 'clusters'>;
 
 function nodeArgument({ clusters }: Clusters, { cluster, node }: Target): string {
-  return Object.keys(clusters).length > 1 ? `${cluster}/${node}` : node;
+  return Object.keys(clusters).length > 1 ? nodeKey({ cluster, node }) : node;
 }
 
 export function failoverNodeCommand(inventory: Clusters, target: Target): string {
@@ -45,7 +45,7 @@ interface WaitingGuest {
 export function awaitingConfirmation(gate: Gate, input: WaitingGuest, target: Target): Gate {
   const { inventory, observation, state, copies } = input;
   const { cluster, node } = target;
-  const confirms = `${cluster}/${node}`;
+  const confirms = nodeKey({ cluster, node });
   if (copies.current?.cluster !== cluster || copies.current.node !== node) return { ...gate, confirms };
   const command = failoverNodeCommand(inventory, target);
   const plugOff = plugOffCommand(inventory, observation, target);

@@ -1,5 +1,5 @@
 /** Decides whether a stand-alone node may be powered off on its peer's report (rule 5's second observer). Pure. */
-import { fencesOf } from '../../model/cluster/node-key.ts';
+import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { PairCheck, PairView } from '../../model/cluster/pair.ts';
 import { switchesPower } from '../../model/inventory/fence.ts';
@@ -23,11 +23,11 @@ export function isPaired(cluster: Cluster | undefined): cluster is PairedCluster
 }
 
 export function memberKey({ name, pair }: PairedCluster): string {
-  return `${name}/${pair.node}`;
+  return nodeKey({ cluster: name, node: pair.node });
 }
 
 export function peerKey({ pair: { peer } }: PairedCluster): string {
-  return `${peer.cluster}/${peer.node}`;
+  return nodeKey(peer);
 }
 
 export function plugFingerprints({ nodes, pair }: PairedCluster): string[] {

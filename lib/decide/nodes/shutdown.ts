@@ -7,6 +7,7 @@ import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { NodeStop, State } from '../../model/state/state.ts';
 import type { ClusterView, GuestDetail, PowerTask } from '../../model/cluster/observation.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /**
  * The maximum time from the end of a `stopall` until its node is offline. If the node is seen later, only its guests
@@ -22,7 +23,7 @@ type ShutdownState = Pick<State, 'nodeStops' | 'lastSeenOnline' | 'fenced'>;
 
 /** A node's newest `stopall` and what has happened to the node since, from the state and this view at `now`. */
 function nodeStop(state: ShutdownState, view: ClusterView, node: string, now: number): NodeStop | null {
-  const place = `${view.cluster}/${node}`;
+  const place = nodeKey({ cluster: view.cluster, node });
   const tasks = (view.powerTasks ?? []).filter((t) => t.node === node);
   const newest = tasks
     .filter((t) => t.type === 'stopall')
@@ -57,7 +58,7 @@ function nodeStop(state: ShutdownState, view: ClusterView, node: string, now: nu
 export function recordNodeStops(state: ShutdownState, view: ClusterView, now: number): void {
   for (const { name } of view.nodes) {
     const stop = nodeStop(state, view, name, now);
-    if (stop !== null) state.nodeStops[`${view.cluster}/${name}`] = stop;
+    if (stop !== null) state.nodeStops[nodeKey({ cluster: view.cluster, node: name })] = stop;
   }
 }
 
@@ -96,7 +97,7 @@ export function rebootGraceUntil(input: NodeStopInput): number | null {
   const { guest, kept, view, node, detail, lastHealthyAt, now } = input;
   const stop = nodeStop(kept, view, node, now);
   if (stop === null) return null;
-  const place = `${view.cluster}/${node}`;
+  const place = nodeKey({ cluster: view.cluster, node });
   if (isOfFence(kept, place, stop)) return null;
   const at = stoppedAt(stop);
   // However short the grace is, a bulk stop must not count as a failure before it can be told from a shutdown.

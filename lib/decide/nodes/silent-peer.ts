@@ -13,6 +13,7 @@ import { fail, stoppingGate, waitGate } from '../gate.ts';
 import { plugOffCommand } from './failover-advice.ts';
 import { confirmOffAdvice } from './power-off-advice.ts';
 import { isUnreachableStandalone } from './unreachable-cluster.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** Nodes that lost power together boot within this many seconds of each other. Slower ones are not waited for. */
 export const BOOT_SPREAD_S = 180;
@@ -41,7 +42,7 @@ export function silentPeerGate(guestCase: GuestCase): Gate | null {
       `the API of ${peer.node} cannot be read, and that node may have a newer copy`,
       `make that API reachable from ${current.node}; or, if you are sure that ${guest.name} does not run on ${peer.node}, run \`${guestCommand(current, 'start')}\``,
     );
-  const place = `${peer.cluster}/${peer.node}`;
+  const place = nodeKey(peer);
   const plugOff = plugOffCommand(inventory, observation, peer);
   const isCutOff = canaryShortfall(inventory, observation, current.cluster, { state }) !== null;
   const step =

@@ -4,7 +4,7 @@
  */
 import { canPowerOn } from '../../model/inventory/fence.ts';
 import type { Inventory, Target } from '../../model/inventory/inventory.ts';
-import { fencesOf } from '../../model/cluster/node-key.ts';
+import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import type { State } from '../../model/state/state.ts';
 
 /** A cluster lists a failed node as online for about nine seconds (docs/dev/proxmox.md, “Node failure”). */
@@ -16,7 +16,7 @@ export function powerOnAdvice(
   { cluster, node }: Target,
   subject = 'it',
 ): string {
-  const name = Object.keys(clusters).length === 1 ? node : `${cluster}/${node}`;
+  const name = Object.keys(clusters).length === 1 ? node : nodeKey({ cluster, node });
   return canPowerOn(fencesOf({ clusters }, { cluster, node }))
     ? `power ${subject} on with \`proxwarden fence on ${name} --yes ${node}\``
     : `power ${subject} on manually`;

@@ -16,7 +16,7 @@ import { canaryRatio, canaryShortfall } from '../canaries.ts';
 import { maxPollGapMs } from './unreachable-since.ts';
 import { inspectNodeAdvice } from './power-off-advice.ts';
 import { unverifiedFences } from './verified-fences.ts';
-import { fencesOf } from '../../model/cluster/node-key.ts';
+import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 
 /** At most this many guests are named. */
 const LIST_MAX = 30;
@@ -143,7 +143,7 @@ export function whyNotContinueAlone(
       why: `only ${lost.count} of ${lost.total} canaries respond, so the ProxWarden host may have a network problem`,
       flip: 'fix the network of the ProxWarden host',
     };
-  const place = `${view.cluster}/${other}`;
+  const place = nodeKey({ cluster: view.cluster, node: other });
   if (view.fences.some((f) => f.node === other && f.driver === 'manual' && f.power === 'off')) return null;
   const fences = fencesOf(inventory, { cluster: view.cluster, node: other });
   const isOn = view.fences.some((f) => f.node === other && f.power === 'on') && fences.some(switchesPower);

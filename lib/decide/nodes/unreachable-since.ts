@@ -3,7 +3,7 @@ import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
 import type { ClusterView, NodeView } from '../../model/cluster/observation.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
-import { isEndpointOfNode } from '../../model/cluster/node-key.ts';
+import { isEndpointOfNode, nodeKey } from '../../model/cluster/node-key.ts';
 import { wasShutDownManually } from './shutdown.ts';
 import { MINUTE_MS } from '../../util/units.ts';
 
@@ -34,7 +34,7 @@ export function recordReachability(
     return;
   }
   for (const node of view.nodes) {
-    const place = `${view.cluster}/${node.name}`;
+    const place = nodeKey({ cluster: view.cluster, node: node.name });
     const before = state.silent[place] ?? state.clusters[view.cluster]?.silent;
     if (showsSignOfLife(node)) {
       if (before !== undefined) recordReturn(state, place, before.since, now);
@@ -65,7 +65,7 @@ export function poweredNodes(
     .filter((node) =>
       up.some(({ endpoint }) => isEndpointOfNode(node, endpoint) || node.endpoint === endpoint),
     )
-    .map(({ name }) => `${cluster}/${name}`);
+    .map(({ name }) => nodeKey({ cluster, node: name }));
 }
 
 /** Records that a stand-alone node is unreachable. Only this host observes it, so the record is kept on its cluster. */
@@ -95,7 +95,7 @@ export function mayHaveWrittenUntil(
   { cluster, node }: { readonly cluster: string; readonly node: string },
   now: number,
 ): number {
-  const record = silent[`${cluster}/${node}`] ?? clusters[cluster]?.silent;
+  const record = silent[nodeKey({ cluster, node })] ?? clusters[cluster]?.silent;
   return record !== undefined && isStillValid(record, maxPollGapMs(inventory, cluster), now)
     ? Math.min(record.since, now)
     : now;
@@ -108,7 +108,7 @@ export function unreachableForMs(
   { cluster, node }: { readonly cluster: string; readonly node: string },
   now: number,
 ): number | null {
-  const record = silent[`${cluster}/${node}`];
+  const record = silent[nodeKey({ cluster, node })];
   return record === undefined || !isStillValid(record, maxPollGapMs(inventory, cluster), now)
     ? null
     : now - record.since;

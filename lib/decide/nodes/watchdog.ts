@@ -13,6 +13,7 @@ import { isGuardEnforced, supportsHaRules, isHaStartRequested } from '../copies/
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { FenceStatus } from '../../model/cluster/fence-status.ts';
 import type { LrmStatus } from '../../model/cluster/ha.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /**
  * Counted from the first poll that showed the node offline. The reset takes at most 66 s, and the HA manager itself
@@ -46,7 +47,7 @@ export function updateWatchdogs(
   for (const name of nodes) {
     const node = view.nodes.find((n) => n.name === name);
     if (node === undefined) continue;
-    const place = `${view.cluster}/${name}`;
+    const place = nodeKey({ cluster: view.cluster, node: name });
     const lrmStatus = lrms.words.find((w) => w.node === name);
     const before = known[place];
     if (node.online) {

@@ -4,7 +4,7 @@
  * same applies to a fence that reported “off” while its node responded. Pure.
  */
 import type { ClusterView } from '../../model/cluster/observation.ts';
-import { parseNodeKey } from '../../model/cluster/node-key.ts';
+import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';
 import type { FenceSuspicion } from '../../model/cluster/fence-status.ts';
@@ -22,7 +22,7 @@ export interface FenceDoubt {
 
 /** Why an “off” from that node's fences proves nothing; null: it counts. */
 export function fenceDoubt(state: FenceHistory, view: ClusterView, node: string): FenceDoubt | null {
-  const place = `${view.cluster}/${node}`;
+  const place = nodeKey({ cluster: view.cluster, node });
   const known = suspicionOf(state, place);
   if (known !== null && known.others.length > 0)
     return { why: alarmText(state, [place, ...known.others], known.at), others: known.others };
@@ -78,7 +78,9 @@ export function waitsForRehearsal(state: Pick<State, 'suspectFences'>, place: st
 export function recordWrongPlugs(kept: WrongPlugState, view: ClusterView): string[] {
   if (view.via === null && view.pair === undefined) return [];
   const recovered = view.nodes.flatMap(({ name, online, apiAnswers }) =>
-    online && apiAnswers === true ? recordNodeRecovered(kept, `${view.cluster}/${name}`) : [],
+    online && apiAnswers === true
+      ? recordNodeRecovered(kept, nodeKey({ cluster: view.cluster, node: name }))
+      : [],
   );
   for (const [fenced = '', ...lost] of collateralLosses(kept, view, isOffline)) {
     const at = kept.fenced[fenced]?.at ?? 0;
@@ -154,7 +156,7 @@ function collateralLosses(
   return Object.entries(state.fenced).flatMap(([fenced, { at, othersOnline }]) => {
     const isSameCluster = fenced.startsWith(`${cluster}/`);
     const lost = nodes.flatMap((node) => {
-      const place = `${cluster}/${node.name}`;
+      const place = nodeKey({ cluster, node: node.name });
       const lastAt = node.online ? now : (state.lastSeenOnline[place] ?? at);
       const isRecorded = (suspicionOf(state, place)?.at ?? -Infinity) >= at;
       // The peer in a pair belongs to another cluster, and is recorded by its full name.

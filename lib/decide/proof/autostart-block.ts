@@ -14,6 +14,7 @@ import type { FailoverAction, Gate, Copy } from '../../model/decision.ts';
 import type { State } from '../../model/state/state.ts';
 import { fail, pass } from '../gate.ts';
 import { hasNoConfig } from '../copies/outdated-view.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** The part of the state that describes unreachable nodes. */
 export type OfflineNodeState = Pick<State, 'containers' | 'lastSeenOnline'>;
@@ -36,7 +37,7 @@ function onbootKnownOff(
 ): boolean {
   if (failover.autostart !== 'proxwarden') return false;
   const readAt = containers[name]?.onbootOff[`${cluster}/${node}/${vmid}`];
-  const seenAt = lastSeenOnline[`${cluster}/${node}`];
+  const seenAt = lastSeenOnline[nodeKey({ cluster, node })];
   return (
     readAt !== undefined &&
     seenAt !== undefined &&

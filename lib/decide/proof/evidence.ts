@@ -13,7 +13,7 @@ import { copyThatTookVmid } from '../copies/same-vmid.ts';
 import { fenceContradiction, findOffReading, switchesPower } from '../../model/inventory/fence.ts';
 import { unreachableForMs } from '../nodes/unreachable-since.ts';
 import { isCheckedViaInternet, canaryShortfall, type Ratio } from '../canaries.ts';
-import { fencesOf } from '../../model/cluster/node-key.ts';
+import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import { hasNoConfig } from '../copies/outdated-view.ts';
 import { witnessObjection } from '../nodes/pair.ts';
 
@@ -121,7 +121,8 @@ export function evidenceOf(input: ProofInput): Evidence {
   const sign = view === undefined ? null : (input.signOfLife ?? respondingGuestOn)(input, view, name);
   // A response after the power is off comes from another machine, or shows that the plug is the wrong one.
   const isVerified =
-    fences.some(switchesPower) && unverifiedFences(state, `${cluster}/${name}`, fences).length === 0;
+    fences.some(switchesPower) &&
+    unverifiedFences(state, nodeKey({ cluster, node: name }), fences).length === 0;
   const hasMoved =
     confirmed !== undefined || (switchedOff !== null && (sign?.source === 'partial' || isVerified));
   return {

@@ -7,6 +7,7 @@ import { showsSignOfLife } from '../nodes/unreachable-since.ts';
 import { isFresh } from './evidence.ts';
 import type { Situation } from '../../model/situation.ts';
 import { isForeign } from '../nodes/foreign-responses.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** An observation is evaluated at most this long after it has ended. */
 const EVALUATED_WITHIN_MS = 1_000;
@@ -69,7 +70,7 @@ export function responseFrom(
 
 /** What other commands and runs have recorded that voids the request; null: it stands. */
 export function whyRequestIsVoid({ cluster, node, since }: StandingRequest, state: State): string | null {
-  const place = `${cluster}/${node}`;
+  const place = nodeKey({ cluster, node });
   if ((state.lastSeenOnline[place] ?? 0) > since + MEMBERSHIP_LAG_MS) return `${node} has responded`;
   if ((state.poweredOnAt?.[place] ?? 0) >= since) return `${node} was powered on`;
   return state.paused !== null && state.paused.since >= since

@@ -3,7 +3,7 @@
  * how an operator can resolve it. Pure.
  */
 import type { Proof } from '../../model/decision.ts';
-import { parseNodeKey } from '../../model/cluster/node-key.ts';
+import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 import { listed } from '../../util/text.ts';
 import { confirmOffAdvice } from '../nodes/power-off-advice.ts';
 import { fenceDoubt } from '../nodes/wrong-plug.ts';
@@ -21,7 +21,7 @@ export function withFenceDoubt(proof: Proof, input: ProofInput, asksToConfirm: b
     return proof;
   const doubt = fenceDoubt(state, view, node);
   if (doubt === null) return proof;
-  const places = [`${cluster}/${node}`, ...doubt.others];
+  const places = [nodeKey({ cluster, node }), ...doubt.others];
   const isOn = (place: string): boolean =>
     view.fences.some((read) => read.node === parseNodeKey(place).node && read.power === 'on');
   const message = confirmOffAdvice(inventory, places, isOn);

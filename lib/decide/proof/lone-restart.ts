@@ -11,6 +11,7 @@ import { ownNode, peerOf } from '../../model/inventory/mutual.ts';
 import type { Situation } from '../../model/situation.ts';
 import { bootTimeOf } from '../nodes/booting.ts';
 import { isUnreachableStandalone } from '../nodes/unreachable-cluster.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** `isOwnStop`: the restart that asks has stopped the copy, or is about to. */
 export function mayRestartAlone(
@@ -24,7 +25,7 @@ export function mayRestartAlone(
   const view = observation.clusters[peer.cluster];
   if (!isUnreachableStandalone(view) || view?.nodes.some(({ pingAnswers }) => pingAnswers === true) === true)
     return false;
-  const place = `${peer.cluster}/${peer.node}`;
+  const place = nodeKey(peer);
   const knownAt = [state.lastSeenOnline[place], state.fenceConfirmed[place]?.at, state.fenced[place]?.at];
   if (!knownAt.some((at) => at !== undefined && at >= bootedAt)) return false;
   if (isOwnStop || detail.status === 'running') return true;

@@ -11,6 +11,7 @@ import { freshOffReading } from './evidence.ts';
 import { confirmOffAdvice } from '../nodes/power-off-advice.ts';
 import { isUnreachableStandalone } from '../nodes/unreachable-cluster.ts';
 import { clustersOf } from '../copies/clusters-and-vmids.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 export interface UnreachableClustersInput {
   readonly guest: ProtectedGuest;
@@ -85,7 +86,7 @@ export function clusterVisibilityGate(
   if (guest.failover.unseenRisk === 'accepted')
     return pass('clusters', `${what}; the inventory accepts this risk (failover.unseenRisk: accepted)`);
   const places = hidden.flatMap((name) =>
-    (observation.clusters[name]?.nodes ?? []).map((node) => `${name}/${node.name}`),
+    (observation.clusters[name]?.nodes ?? []).map((node) => nodeKey({ cluster: name, node: node.name })),
   );
   return fail(
     'clusters',

@@ -3,7 +3,7 @@
  * (`nodes.NODE.bridges`), so the same entries also serve a failback. Pure.
  */
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
-import { parseNodeKey } from '../../model/cluster/node-key.ts';
+import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import type { Copy } from '../../model/decision.ts';
@@ -49,7 +49,7 @@ export function planBridges(
   target: Target,
 ): BridgePlan {
   const namesOn = ({ cluster, node }: Target): Readonly<Record<string, string>> =>
-    guest.bridges?.[`${cluster}/${node}`] ?? {};
+    guest.bridges?.[nodeKey({ cluster, node })] ?? {};
   const networksOf = (bridge: string, nodes: ConfigOrigin): string[] => [
     ...new Set(
       nodes.flatMap((node) =>

@@ -11,6 +11,7 @@ import type { Copy, FormerDisks } from '../../model/decision.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { guestForTarget, targetLabel } from '../copies/clusters-and-vmids.ts';
 import { lossIssue, type RestoreIssue } from './issue.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 type Disks = Pick<ArchivedConfig, 'mounts' | 'vm'>;
 /** The storage of each disk, by its key. */
@@ -87,8 +88,7 @@ export function wantedStorages({ guest, config, former }: LayoutInput, target: T
   if (config === null) return {};
   const { restoreStorage, mountStorage, nodeStorages } = guestForTarget(guest, target).failover;
   const isHome = former?.cluster === target.cluster && former.node === target.node;
-  const was =
-    isHome && nodeStorages?.[`${target.cluster}/${target.node}`] === undefined ? former.storages : {};
+  const was = isHome && nodeStorages?.[nodeKey(target)] === undefined ? former.storages : {};
   const now = storagesOfDisks(config);
   const main = now[mainDiskOf(config)?.key ?? ''];
   // A VM's disks stay on their storages all together or not at all.

@@ -4,6 +4,7 @@ import type { GuestState, State } from '../../model/state/state.ts';
 import { DAY_MS, formatAgo, formatDuration } from '../../util/units.ts';
 import { failoversWithinDay } from '../limits.ts';
 import type { Blocker } from './issue.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** A node that has just booted may go down again, or may still be starting its other guests. */
 const MIN_ONLINE_MS = 300_000;
@@ -35,7 +36,7 @@ function tooEarly(
   { cluster, node }: Target,
   { guest, record, state, now, sourceAlive }: HomeTargetInput,
 ): Blocker | null {
-  const { at = null, outageAt = null } = state.returned?.[`${cluster}/${node}`] ?? {};
+  const { at = null, outageAt = null } = state.returned?.[nodeKey({ cluster, node })] ?? {};
   // A future time was recorded before the clock was set back, so its age is unknown.
   const within = (then: number | null, ms: number): then is number =>
     then !== null && then <= now && now - then < ms;

@@ -15,6 +15,7 @@ import { bridgeIssues, originOf, planBridges } from './bridges.ts';
 import { storageInCluster } from '../../model/inventory/backup-storages.ts';
 import { whyUnsupported } from '../../model/inventory/combinations.ts';
 import type { PlacementInput } from './placement-input.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 export interface Placement {
   /** The targets in order of preference. */
@@ -48,7 +49,7 @@ export function choosePlacement(input: PlacementInput): Placement {
   const rejected: Placement['rejected'][number][] = [];
   const found: Candidate[] = [];
   const consider = (target: Target): void => {
-    const what = `${target.cluster}/${target.node}`;
+    const what = nodeKey(target);
     const issues = issuesOnTarget(target, input);
     const barred: Blocker | null =
       nodeBlocker(target, input) ??

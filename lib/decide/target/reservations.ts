@@ -10,6 +10,7 @@ import type { ResourceDemand } from '../../model/decision.ts';
 import type { Reservations, PendingCopy } from '../../model/copies/pending-copy.ts';
 import { roleInView } from '../../model/copies/guest-role.ts';
 import { HOUR_MS } from '../../util/units.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** After this time a copy uses what it needs. Until then its whole limit is reserved. */
 const SETTLED_MS = HOUR_MS;
@@ -27,7 +28,7 @@ export function diskNeedKey(cluster: string, storage: StorageView): string {
 }
 
 export function memoryKey({ cluster, node }: Target): string {
-  return `${cluster}/${node}`;
+  return nodeKey({ cluster, node });
 }
 
 /** The key of the memory that can't be freed. */

@@ -3,6 +3,7 @@
  */
 import type { Cluster, ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { closestMatch } from '../problems.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** Finds unlisted nodes that only one guest names, and whose names are close to that of a listed node. */
 export function nodeTypoWarnings(
@@ -10,7 +11,7 @@ export function nodeTypoWarnings(
   guests: Readonly<Record<string, Pick<ProtectedGuest, 'name' | 'file' | 'line' | 'nodes'>>>,
 ): string[] {
   const targets = Object.values(guests).flatMap((guest) =>
-    guest.nodes.map(({ cluster, node }) => ({ guest, cluster, node, key: `${cluster}/${node}` })),
+    guest.nodes.map(({ cluster, node }) => ({ guest, cluster, node, key: nodeKey({ cluster, node }) })),
   );
   const mentions = new Map<string, number>();
   for (const { key } of targets) mentions.set(key, (mentions.get(key) ?? 0) + 1);

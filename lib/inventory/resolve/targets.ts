@@ -8,7 +8,7 @@ import type {
   StandbySettings,
 } from '../../model/inventory/inventory.ts';
 import { type SettingsLayer, type GuestResolveContext, defaultsUnknown } from './layers.ts';
-import { parseNodeKey } from '../../model/cluster/node-key.ts';
+import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 import { whyUnsupported } from '../../model/inventory/combinations.ts';
 import { topologyOf } from './combinations.ts';
 
@@ -33,7 +33,7 @@ export function resolveTargets(
   return given.map((text, index) => {
     const path = [...base, index];
     const target = parseTarget(text, cluster);
-    const key = `${target.cluster}/${target.node}`;
+    const key = nodeKey(target);
     if (seen.has(key)) report.add(from.part, path, `${text} is listed twice`, 'list each node once');
     seen.add(key);
     checkTarget(target, { cluster, part: from.part, path }, shared);
@@ -116,8 +116,7 @@ export function resolveNodeStorages(
             ? failover?.restoreStorage !== undefined
             : failover?.restoreStorageIn?.[target.cluster] !== undefined,
         );
-      if (!isOverridden)
-        nodeStorages[`${target.cluster}/${target.node}`] ??= { restoreStorage: rootfs, mountStorage: mounts };
+      if (!isOverridden) nodeStorages[nodeKey(target)] ??= { restoreStorage: rootfs, mountStorage: mounts };
     }
   return Object.keys(nodeStorages).length === 0 ? {} : { nodeStorages };
 }
@@ -129,7 +128,7 @@ export function resolveBridges(
 ): Pick<ProtectedGuest, 'bridges'> {
   const named = [...new Set([cluster, ...nodes.map((target) => target.cluster)])].flatMap((name) =>
     Object.entries(clusters.mainFiles.get(name)?.input.nodes ?? {}).flatMap(([node, given]) =>
-      given?.bridges === undefined ? [] : [[`${name}/${node}`, given.bridges] as const],
+      given?.bridges === undefined ? [] : [[nodeKey({ cluster: name, node }), given.bridges] as const],
     ),
   );
   return named.length === 0 ? {} : { bridges: Object.fromEntries(named) };

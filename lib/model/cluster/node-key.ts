@@ -3,6 +3,10 @@ import type { FenceConfig } from '../inventory/fence.ts';
 import type { Inventory, Target } from '../inventory/inventory.ts';
 import { hostIn } from '../../util/url.ts';
 
+export function nodeKey({ cluster, node }: Target): string {
+  return `${cluster}/${node}`;
+}
+
 export function parseNodeKey(key: string): Target {
   const slash = key.indexOf('/');
   return { cluster: key.slice(0, slash), node: key.slice(slash + 1) };

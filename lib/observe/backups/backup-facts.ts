@@ -11,6 +11,7 @@ import { once } from '../../util/once.ts';
 import { NODE_DEADLINE_MS, type ViewDeps } from '../cluster/view.ts';
 import { withUnpackedSize } from '../../decide/target/unpacked-size.ts';
 import { withViews } from '../../model/cluster/reading.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** Returns a reader for the nodes of a view. What can't be read keeps its `known` value. */
 export function exclusionReader(
@@ -41,7 +42,7 @@ export function withBackupFacts(
 ): Observation {
   const factsOf = (cluster: string, node: string): State['nodeVersions'][string] | undefined =>
     observation.clusters[cluster]?.nodes.find(({ name }) => name === node)?.version ??
-    nodeVersions[`${cluster}/${node}`];
+    nodeVersions[nodeKey({ cluster, node })];
   const add = (config: ArchivedConfig, excluded: NonNullable<ArchivedConfig['excluded']>): ArchivedConfig =>
     excluded.length === 0 || config.vm !== undefined ? config : { ...config, excluded };
   const views = Object.values(observation.clusters).map((view) => ({

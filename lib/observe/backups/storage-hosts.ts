@@ -1,7 +1,7 @@
 /** Finds the nodes that serve backup storages. Such a storage fails together with its node. */
 import pLimit from 'p-limit';
 import { clustersOf } from '../../decide/copies/clusters-and-vmids.ts';
-import { parseNodeKey } from '../../model/cluster/node-key.ts';
+import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
@@ -41,9 +41,7 @@ export async function withStorageHosts(
       backupStoragesIn(guest, cluster).map((storage) => ({ cluster, storage })),
     ),
   );
-  const homes = new Set(
-    several.flatMap(({ current }) => (current ? `${current.cluster}/${current.node}` : [])),
-  );
+  const homes = new Set(several.flatMap(({ current }) => (current ? nodeKey(current) : [])));
   const neighbours = once(async () =>
     (await Promise.all([...homes].map((home) => readGuestsOn(input, clusters, home)))).flat(),
   );
@@ -58,7 +56,7 @@ export async function withStorageHosts(
         const host =
           nodeAt(knownNodes(input, clusters), server, route) ?? nodeAt(await neighbours(), server, route);
         for (const { node, storage } of view.storages.filter((s) => s.storage === id)) {
-          if (isLocalhost(server)) storages.push({ node, storage, host: `${cluster}/${node}` });
+          if (isLocalhost(server)) storages.push({ node, storage, host: nodeKey({ cluster, node }) });
           else if (host !== null) storages.push({ node, storage, host });
         }
       }
@@ -93,7 +91,9 @@ export async function isServedByNode(
 ): Promise<boolean> {
   const server = (await readServers(input, cluster)).get(storage);
   if (server === undefined) return false;
-  return isLocalhost(server) || nodeAt(knownNodes(input, {}), server, undefined) === `${cluster}/${node}`;
+  return (
+    isLocalhost(server) || nodeAt(knownNodes(input, {}), server, undefined) === nodeKey({ cluster, node })
+  );
 }
 
 /** The servers of a cluster's network storages, by storage ID; empty if they can't be read. */
@@ -118,7 +118,7 @@ function knownNodes({ inventory, state }: Input, clusters: Observation['clusters
       [...(clusters[cluster]?.nodes ?? []), ...(state.clusters[cluster]?.nodes ?? [])];
     const isAlone = new Set(nodes.map(({ name }) => name)).size === 1;
     return nodes.map(({ name, ip, endpoint }) => ({
-      node: `${cluster}/${name}`,
+      node: nodeKey({ cluster, node: name }),
       addresses: [
         name,
         ...(ip == null ? [] : [ip]),

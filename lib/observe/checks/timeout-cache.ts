@@ -9,6 +9,7 @@ import { abortReason, type Clock } from '../../util/clock.ts';
 import type { ProbeSpec } from '../../model/inventory/probe.ts';
 import type { ClusterView, ProbeResult } from '../../model/cluster/observation.ts';
 import type { PveReads } from '../../pve/api.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** An online address that is not busy responds within this time. */
 const QUICK_RESPONSE_MS = 200;
@@ -180,7 +181,7 @@ export function oldestTimeoutIn({ cluster, endpoints, nodes }: ClusterView, time
   const asked = [
     ...endpoints.map(({ endpoint }) => timeouts.endpoints.askedAt(`${cluster} ${endpoint}`)),
     ...nodes.flatMap(({ name, ip }) => [
-      timeouts.apis.askedAt(`${cluster}/${name}`),
+      timeouts.apis.askedAt(nodeKey({ cluster, node: name })),
       timeouts.pings.askedAt(ip ?? ''),
     ]),
   ];

@@ -16,6 +16,7 @@ import {
   type Reading,
   type StorageReading,
 } from '../../model/cluster/reading.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /**
  * How long a poll waits for a node to report whether a guest is running. Waiting for a guest that is starting would
@@ -132,7 +133,7 @@ export async function readVersions(
   const options = { signal, timeoutMs: NODE_DEADLINE_MS };
   const readExclusions = exclusionReader(view, { api, signal });
   const readNode = async ({ name, apiAnswers }: NodeView): Promise<NodeReading> => {
-    const last = known[`${view.cluster}/${name}`];
+    const last = known[nodeKey({ cluster: view.cluster, node: name })];
     if (apiAnswers !== true) return { name, version: last };
     const sizes = { view, node: name, known: last?.unpacked };
     const readSizes = () => readUnpackedSizes(api, sizes, options);

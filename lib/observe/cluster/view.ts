@@ -18,7 +18,7 @@ import { firstQuorate } from '../../pve/quorate.ts';
 import { pingNode } from '../nodes/node-ping.ts';
 import { createTimeoutCache, type TimeoutCache } from '../checks/timeout-cache.ts';
 import { readHaState, readLrms } from './ha-view.ts';
-import { isEndpointOfNode } from '../../model/cluster/node-key.ts';
+import { isEndpointOfNode, nodeKey } from '../../model/cluster/node-key.ts';
 import { EMPTY_VIEW } from '../../model/cluster/empty-view.ts';
 import { groupBy } from '../../util/lists.ts';
 import { clusterSuffix } from '../../model/fragments.ts';
@@ -261,7 +261,7 @@ async function nodeView(
     const assumed = quiet?.has(node.name) === true ? false : undefined;
     const [apiAnswers, pingAnswers] = await Promise.all([
       timeouts.apis.ask(
-        `${cluster.name}/${node.name}`,
+        nodeKey({ cluster: cluster.name, node: node.name }),
         (inner) => api.nodeAnswers(node.name, { signal: inner, timeoutMs: NODE_DEADLINE_MS }),
         assumed,
       ),

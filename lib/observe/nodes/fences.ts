@@ -1,7 +1,7 @@
 /** Reads the fences of unresponsive nodes, and operators' confirmations for those nodes. Read-only. */
 import { fenceDrivers, readPower } from '../../fence/driver.ts';
 import type { PowerRead } from '../../fence/switch.ts';
-import { parseNodeKey } from '../../model/cluster/node-key.ts';
+import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { FenceStatus } from '../../model/cluster/fence-status.ts';
 import { readWatchdog } from '../../decide/nodes/watchdog.ts';
@@ -28,7 +28,7 @@ export async function readFences(
   );
   const reads = [...new Set([...nodes, ...failedTogether])].map(async (node): Promise<FenceStatus[]> => {
     const configs = cluster.nodes[node]?.fence ?? [];
-    const isCycled = isBeingPowerCycled(state, `${cluster.name}/${node}`, runtime.clock.now());
+    const isCycled = isBeingPowerCycled(state, nodeKey({ cluster: cluster.name, node }), runtime.clock.now());
     const doubt = isCycled
       ? { why: `${node} is being power-cycled`, others: [] }
       : (doubts.get(node) ?? null);
@@ -48,7 +48,12 @@ export async function readFences(
         });
       }),
     );
-    const confirmation = confirmationStatus(`${cluster.name}/${node}`, configs, state, runtime.clock.now());
+    const confirmation = confirmationStatus(
+      nodeKey({ cluster: cluster.name, node }),
+      configs,
+      state,
+      runtime.clock.now(),
+    );
     if (confirmation !== null && confirmation.leftMs > 0)
       found.push({
         node,
@@ -82,6 +87,6 @@ export function watchdogReads(
       node,
       driver: 'ha-watchdog',
       at: view.at,
-      ...readWatchdog(watchdogs[`${cluster.name}/${node}`], view, node),
+      ...readWatchdog(watchdogs[nodeKey({ cluster: cluster.name, node })], view, node),
     }));
 }

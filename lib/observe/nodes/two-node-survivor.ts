@@ -15,6 +15,7 @@ import { hostIn } from '../../util/url.ts';
 import { shellOutput, readAutostartGuests } from './shell-reads.ts';
 import { viewOfLoneBootedNode } from './booted-alone.ts';
 import type { Reading } from '../../model/cluster/reading.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 interface SurvivorContext {
   readonly inventory: Pick<Inventory, 'guests'>;
@@ -52,7 +53,8 @@ async function withManualSteps(
   const [other, third] = (clusters[view.cluster]?.nodes ?? []).filter(({ name }) => name !== node);
   if (node === null || other === undefined || third !== undefined) return view;
   if (view.endpoints.some(({ ok, silent }) => !ok && silent !== true)) return view;
-  const seenAt = (name: string): number => lastSeenOnline[`${view.cluster}/${name}`] ?? 0;
+  const seenAt = (name: string): number =>
+    lastSeenOnline[nodeKey({ cluster: view.cluster, node: name })] ?? 0;
   if (seenAt(node) < seenAt(other.name)) return view;
   const options = { signal, timeoutMs: NODE_DEADLINE_MS };
   api.useEndpoint(endpoint);

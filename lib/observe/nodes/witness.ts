@@ -9,6 +9,7 @@ import type { StateStore } from '../../state/store.ts';
 import { updateWitnessQuery, type WitnessQuery } from '../../state/witness-queries.ts';
 import type { Clock } from '../../util/clock.ts';
 import { LockedError, messageOf, rethrowUnlessRequestFailed, StateError } from '../../util/errors.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** A node gives up connecting after about 130 s, and reading after 180 s. */
 const OPEN_MS = 180_000;
@@ -44,10 +45,18 @@ export function withOneWitnessQuery<Api extends WitnessApi>(
     [...apis].map(([name, api]): [string, Api] => {
       const peer = clusters[name]?.pair?.peer;
       if (peer === undefined) return [name, api];
-      const subject = `${peer.cluster}/${peer.node}`;
+      const subject = nodeKey(peer);
       const reachFrom: PveApi['reachFrom'] = async (node, url, { signal } = {}) => {
         try {
-          return await ask({ ...deps, api, witness: `${name}/${node}`, subject, node, url, signal });
+          return await ask({
+            ...deps,
+            api,
+            witness: nodeKey({ cluster: name, node }),
+            subject,
+            node,
+            url,
+            signal,
+          });
         } catch (error) {
           if (!(error instanceof StateError || error instanceof LockedError))
             rethrowUnlessRequestFailed(error, signal);

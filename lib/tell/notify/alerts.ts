@@ -30,6 +30,7 @@ import { lowStorages } from '../../decide/target/low-space.ts';
 import { isLeftToPeer } from '../../decide/instances.ts';
 import { ownNode } from '../../model/inventory/mutual.ts';
 import { DAY_MS, WEEK_MS } from '../../util/units.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** How long a guest's move may wait for another backup before an alert is sent. */
 const BUSY_ALERT_DELAY_MS = 300_000;
@@ -211,7 +212,7 @@ function poweredOffAlerts(
 ): Alert[] {
   return Object.entries(inventory.clusters).flatMap(([cluster, { nodes }]) =>
     Object.keys(nodes).flatMap((node) => {
-      const place = `${cluster}/${node}`;
+      const place = nodeKey({ cluster, node });
       return poweredOffTime(state, place, state.lastSeenOnline[place] ?? 0) === null ||
         isBeingPowerCycled(state, place, now)
         ? []
@@ -233,7 +234,7 @@ function poweredOffAlerts(
 function distrustedFenceAlerts({ state }: RunResult, { clusters }: Inventory): Alert[] {
   return Object.entries(clusters).flatMap(([cluster, { nodes }]) =>
     Object.keys(nodes)
-      .filter((node) => hasMisreported(state, `${cluster}/${node}`))
+      .filter((node) => hasMisreported(state, nodeKey({ cluster, node })))
       .map((node) => ({
         key: `distrusted ${cluster}/${node}`,
         container: null,

@@ -7,6 +7,7 @@ import type { Situation } from '../../model/situation.ts';
 import { counted } from '../../util/text.ts';
 import { formatMoment, formatSpan } from '../../util/units.ts';
 import type { Alert } from './notices.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** One guest's part of the alert. All guests of the node share the title and command, so they form one message. */
 export function nodeDownAlert(
@@ -15,7 +16,7 @@ export function nodeDownAlert(
   { from, backupAt, fence }: FailoverAction,
 ): Pick<Alert, 'title' | 'text' | 'next' | 'replacesDown' | 'action'> {
   const isAmbiguous = Object.keys(state.lastSeenOnline).some(
-    (place) => place.endsWith(`/${node}`) && place !== `${cluster}/${node}`,
+    (place) => place.endsWith(`/${node}`) && place !== nodeKey({ cluster, node }),
   );
   const lostMs = Math.max(mayHaveWrittenUntil(state, inventory, from, now) - (backupAt ?? now), 0);
   return {
@@ -23,7 +24,7 @@ export function nodeDownAlert(
     text: `a failover would lose ${formatSpan(lostMs)} of data (backup from ${formatMoment(backupAt ?? now, now)})`,
     next: `check the power and network cable of ${node}. If it has failed, run \`proxwarden failover --node ${isAmbiguous ? `${cluster}/` : ''}${node}\`${inventory.mutual !== undefined && fence.length > 0 ? ', which powers it off' : ''}`,
     replacesDown: true,
-    action: { kind: 'failover', place: `${cluster}/${node}` },
+    action: { kind: 'failover', place: nodeKey({ cluster, node }) },
   };
 }
 
@@ -40,5 +41,5 @@ export function silentPeerAlert(decision: Decision): Pick<Alert, 'title' | 'repl
 export function oldBackupButton({ cluster, node }: NodeDown, decision: Decision): Pick<Alert, 'action'> {
   return tooOldBackup(decision) === undefined
     ? {}
-    : { action: { kind: 'failover', place: `${cluster}/${node}` } };
+    : { action: { kind: 'failover', place: nodeKey({ cluster, node }) } };
 }

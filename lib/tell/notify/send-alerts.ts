@@ -18,6 +18,7 @@ import { isGuestStoppedManually } from '../../decide/health/manual-stop.ts';
 import { whyNotRunning } from '../../decide/health/stopped-copy.ts';
 import { ownUptimeMs } from '../../decide/instances.ts';
 import { DAY_MS } from '../../util/units.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** Operations that ended longer ago than this are no longer reported. */
 const RECENT_MS = DAY_MS;
@@ -177,7 +178,7 @@ function upOf({ decisions, observation }: RunResult): Set<string> {
   return new Set([
     ...decisions.filter(({ verdict }) => verdict.kind === 'healthy').map(({ container }) => container),
     ...Object.values(observation.clusters).flatMap(({ cluster, nodes }) =>
-      nodes.filter(({ online }) => online).map(({ name }) => `${cluster}/${name}`),
+      nodes.filter(({ online }) => online).map(({ name }) => nodeKey({ cluster, node: name })),
     ),
   ]);
 }

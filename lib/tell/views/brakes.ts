@@ -7,6 +7,7 @@ import { isPastSafeRollback } from '../../model/phase.ts';
 import { formatAgo, formatUntil } from '../../util/units.ts';
 import { stepLabel } from '../../model/step-names.ts';
 import { table } from '../formats/tables.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** A line while everything is paused; otherwise none. */
 export function pauseLines({ paused }: Pick<State, 'paused'>, now: number): string[] {
@@ -40,7 +41,7 @@ export function maintenanceRows({ maintenance }: State, observation: Observation
       .filter((node) => node.maintenance === true)
       .map((node): MaintenanceRow => ({
         kind: 'node',
-        name: `${cluster}/${node.name}`,
+        name: nodeKey({ cluster, node: node.name }),
         by: 'Proxmox VE',
         since: null,
         until: null,

@@ -5,6 +5,7 @@ import type { State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';
 import { formatDuration } from '../../util/units.ts';
 import type { NodeRow } from './node-table.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 interface GraceInput {
   readonly inventory: Inventory;
@@ -31,9 +32,9 @@ export function graceLines({ inventory, state, nodes, busy, now }: GraceInput): 
     const leftMs = Math.ceil(Math.min(...waiting.map((guest) => guest.leftMs)) / 1000) * 1000;
     const ends = leftMs === 0 ? 'at the next run' : `in ${formatDuration(leftMs)}`;
     const isAmbiguous = Object.keys(state.lastSeenOnline).some(
-      (place) => place.endsWith(`/${node}`) && place !== `${cluster}/${node}`,
+      (place) => place.endsWith(`/${node}`) && place !== nodeKey({ cluster, node }),
     );
-    const name = isAmbiguous ? `${cluster}/${node}` : node;
+    const name = isAmbiguous ? nodeKey({ cluster, node }) : node;
     return [
       `${name} is offline; the grace period of ${listed(waiting.map(({ container }) => container))} ends ${ends} (nodeGrace)`,
       `  → wait, or if ${node} has failed, run \`proxwarden failover --node ${name}\``,

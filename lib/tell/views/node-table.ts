@@ -13,6 +13,7 @@ import { formatAge, formatAgo } from '../../util/units.ts';
 import { table } from '../formats/tables.ts';
 import { addTo } from '../../util/lists.ts';
 import { isVmidOfGuest } from '../../decide/copies/clusters-and-vmids.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /**
  * What happens to a guest if its node fails, as `doctor` predicts: `automatic` is failed over, `by-hand` waits for an
@@ -65,7 +66,7 @@ export function nodeRows(input: NodesInput): NodeRow[] {
     const own = Object.values(inventory.guests).filter((c) => c.cluster === name);
     const whole = only === undefined || (own.length > 0 && own.every((c) => only.has(c.name)));
     return names
-      .map((node) => rowOf(input, name, node, held.get(`${name}/${node}`) ?? []))
+      .map((node) => rowOf(input, name, node, held.get(nodeKey({ cluster: name, node })) ?? []))
       .filter((row) => whole || row.containers.some((guest) => only.has(guest.container)));
   });
 }
@@ -76,7 +77,7 @@ function guestsByNode(input: NodesInput): Map<string, NodeRow['containers'][numb
   for (const { name, mode } of Object.values(inventory.guests)) {
     const current = state.containers[name]?.current ?? null;
     if (mode === 'off' || current === null) continue;
-    addTo(found, `${current.cluster}/${current.node}`, {
+    addTo(found, nodeKey(current), {
       container: name,
       ifNodeDies: mode === 'protect' ? outcomeOf(name, input) : 'nothing',
     });
@@ -103,7 +104,7 @@ function outcomeOf(name: string, { state, observation, fates, now }: NodesInput)
 function rowOf(input: NodesInput, cluster: string, node: string, containers: NodeRow['containers']): NodeRow {
   const { state, now } = input;
   const observation: Pick<Observation, 'at' | 'clusters'> = input.observation ?? { at: 0, clusters: {} };
-  const place = `${cluster}/${node}`;
+  const place = nodeKey({ cluster, node });
   const view = observation.clusters[cluster];
   const seen = view?.via == null ? undefined : view.nodes.find((candidate) => candidate.name === node);
   const when = (is: boolean): number => (is ? observation.at : 0);
@@ -198,7 +199,7 @@ function detailOf(
 }
 
 function isShutDown({ nodeStops }: State, { cluster, node }: Pick<NodeRow, 'cluster' | 'node'>): boolean {
-  const stop = nodeStops[`${cluster}/${node}`];
+  const stop = nodeStops[nodeKey({ cluster, node })];
   return stop !== undefined && stop.downAt !== null && stop.backAt === null;
 }
 
@@ -228,7 +229,7 @@ function nodeFailureText({ containers, others }: Pick<NodeRow, 'containers' | 'o
 export function nodeCells(rows: readonly NodeRow[], now: number): string[][] {
   const clusters = new Set(rows.map(({ cluster }) => cluster)).size;
   return rows.map(({ cluster, node, state, power, lastAnswerAt, detail }) => [
-    clusters === 1 ? node : `${cluster}/${node}`,
+    clusters === 1 ? node : nodeKey({ cluster, node }),
     state,
     power?.power ?? '-',
     lastAnswerAt === null ? 'never' : formatAge(lastAnswerAt, now),

@@ -11,6 +11,7 @@ import type { Session } from '../../../cli/session.ts';
 import { reportTrialWeek } from './trial-week.ts';
 import { ownUptimeMs } from '../../../decide/instances.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../util/units.ts';
+import { nodeKey } from '../../../model/cluster/node-key.ts';
 
 /** The delay before a daily check is repeated if it could not run, or has found a problem. */
 const RETRY_MS = HOUR_MS;
@@ -107,7 +108,9 @@ function isSettled({ decisions, outcomes, observation, state }: RunResult, now: 
     views.some(({ quorate }) => quorate) &&
     views.every(({ cluster, quorate, nodes }) =>
       quorate
-        ? nodes.every(({ name, online }) => online || !isRecent(state.lastSeenOnline[`${cluster}/${name}`]))
+        ? nodes.every(
+            ({ name, online }) => online || !isRecent(state.lastSeenOnline[nodeKey({ cluster, node: name })]),
+          )
         : !isRecent(state.clusters[cluster]?.at),
     )
   );

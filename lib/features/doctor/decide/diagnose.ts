@@ -39,6 +39,7 @@ import { checkMutualBoot } from './cluster/mutual-boot.ts';
 import { checkPairs } from './cluster/pair.ts';
 import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
 import { checkInstances, unverifiedInstances, withResponsibleNode } from './cluster/instances.ts';
+import { nodeKey } from '../../../model/cluster/node-key.ts';
 
 /** A subject that was checked. `summary` describes its state, without the findings. */
 export interface SubjectLine extends Subject {
@@ -241,7 +242,7 @@ function guestSummary(
   if (!isProtected) return `${where}, observed only`;
   const places = clusters
     .flatMap((each) => usableTargets(context, each))
-    .map((t) => (t.cluster === guest.cluster ? t.node : `${t.cluster}/${t.node}`));
+    .map((t) => (t.cluster === guest.cluster ? t.node : nodeKey(t)));
   const backup = choice?.chosen ?? null;
   const drilled = facts.drilled?.[guest.name];
   return [

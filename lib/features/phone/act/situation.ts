@@ -6,7 +6,7 @@ import { busyGuests, failoverUnderWay } from '../../../act/operation/running.ts'
 import { decideOnCompleteReads } from '../../../act/run/repeat-request.ts';
 import { applyObservation } from '../../../act/run/update-state.ts';
 import { isGuestStoppedManually } from '../../../decide/health/manual-stop.ts';
-import { parseNodeKey } from '../../../model/cluster/node-key.ts';
+import { nodeKey, parseNodeKey } from '../../../model/cluster/node-key.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';
 import type { Decision } from '../../../model/decision.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
@@ -36,7 +36,7 @@ export function guestsOn({ inventory, state }: ActContext, place: string): Prote
   const { containers } = state.read();
   return Object.values(inventory.guests).filter(({ name, mode }) => {
     const at = containers[name]?.current;
-    return mode === 'protect' && at != null && `${at.cluster}/${at.node}` === place;
+    return mode === 'protect' && at != null && nodeKey(at) === place;
   });
 }
 
@@ -45,7 +45,7 @@ export function guestsAffectedBy(context: ActContext, place: string): ProtectedG
   const { inventory, state } = context;
   const own = ownNode(inventory);
   const { containers } = state.read();
-  const down = (own === null ? [] : guestsOn(context, `${own.cluster}/${own.node}`)).filter(({ name }) => {
+  const down = (own === null ? [] : guestsOn(context, nodeKey(own))).filter(({ name }) => {
     const verdict = containers[name]?.verdict;
     return verdict != null && verdict.kind !== 'healthy' && !isGuestStoppedManually(verdict);
   });

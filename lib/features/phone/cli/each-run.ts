@@ -6,7 +6,7 @@ import type { Session } from '../../../cli/session.ts';
 import { nodesDown } from '../../../decide/node-down.ts';
 import { isAwaitingPeer, ownPeer } from '../../../decide/nodes/silent-peer.ts';
 import { responseFrom } from '../../../decide/proof/failed-reads.ts';
-import { parseNodeKey } from '../../../model/cluster/node-key.ts';
+import { nodeKey, parseNodeKey } from '../../../model/cluster/node-key.ts';
 import { hasRequestedStart } from '../../../model/phase.ts';
 import { openOutbox } from '../../../tell/notify/outbox.ts';
 import { messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
@@ -152,7 +152,7 @@ function askAgain(session: Session, own: PhoneTarget, { observation, decisions }
   const queued = openOutbox(session.state.dir, session.runtime).waiting();
   const peer = decisions.some(isAwaitingPeer) ? ownPeer(session.inventory) : null;
   for (const at of peer === null ? nodesDown(situation, decisions) : [peer]) {
-    const place = `${at.cluster}/${at.node}`;
+    const place = nodeKey(at);
     const isOpen =
       requests.some((request) => request.place === place) ||
       codes.some((code) => code.place === place && (code.target === name || code.choice.kind !== 'review')) ||

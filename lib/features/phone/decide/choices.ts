@@ -10,7 +10,7 @@ import { whyNotFence } from '../../../decide/nodes/may-fence.ts';
 import { withConfirmation } from '../../../decide/nodes/simulate-confirmation.ts';
 import { isAwaitingPeer, ownPeer } from '../../../decide/nodes/silent-peer.ts';
 import { inventoryGate, nodeInMaintenance } from '../../../decide/suspensions.ts';
-import { fencesOf } from '../../../model/cluster/node-key.ts';
+import { fencesOf, nodeKey } from '../../../model/cluster/node-key.ts';
 import { isNodeOnline } from '../../../model/cluster/node-online.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';
 import { archiveOf } from '../../../model/cluster/volid.ts';
@@ -77,9 +77,7 @@ function reviewMoves(
   consent: Pick<Consent, 'acceptsOld'>,
 ): Review {
   const plain = decideMoves(situation, at, names, consent);
-  const isNeeded = plain.some(({ gates }) =>
-    gates.some(({ confirms }) => confirms === `${at.cluster}/${at.node}`),
-  );
+  const isNeeded = plain.some(({ gates }) => gates.some(({ confirms }) => confirms === nodeKey(at)));
   const confirmed = isNeeded ? decideMoves(situation, at, names, { ...consent, isUnplugged: true }) : plain;
   const [now, afterConfirmation] = [movesOf(plain), movesOf(confirmed)];
   const choices: Choice[] = [];
@@ -120,7 +118,7 @@ function withStarts(choices: readonly Choice[], situation: NodeSituation, at: Ta
   const basis = startBasis(situation, at);
   if (basis === null) return all;
   const start: Choice = { kind: 'failover', basis, moves: [], starts };
-  if (whySuspended(start, `${at.cluster}/${at.node}`, situation.state) !== null) return all;
+  if (whySuspended(start, nodeKey(at), situation.state) !== null) return all;
   return [...all, all.some(({ kind }) => kind === 'failover') ? { ...start, declinesMoves: true } : start];
 }
 
@@ -173,7 +171,7 @@ export function basisOf(decisions: readonly Decision[]): FailoverBasis {
  */
 export function mayPowerCycle(situation: NodeSituation, at: Target): boolean {
   const { inventory, observation, state, isFailoverRunning } = situation;
-  const place = `${at.cluster}/${at.node}`;
+  const place = nodeKey(at);
   const view = observation.clusters[at.cluster];
   return (
     view !== undefined &&

@@ -18,7 +18,7 @@ import { allRunningOperations } from '../../../act/operation/journals.ts';
 import type { RehearsalVmPlan } from './vm.ts';
 import { guestsOn } from './teardown.ts';
 import { planRehearsalGuest, smallestGuests } from './template.ts';
-import { fencesOf } from '../../../model/cluster/node-key.ts';
+import { fencesOf, nodeKey } from '../../../model/cluster/node-key.ts';
 
 /** The vmids for the rehearsal guest and its copies: the original, one per node that is tried, and a spare. */
 const VMID_COUNT = 4;
@@ -89,7 +89,7 @@ export async function planRehearsal(context: ActContext, place: NodeRef): Promis
     return next === null ? taken : [...taken, next];
   }, []);
   const fences = fencesOf(inventory, place).filter(switchesPower);
-  const fence = unverifiedFences(known, `${cluster}/${node}`, fences)[0] ?? fences[0];
+  const fence = unverifiedFences(known, nodeKey({ cluster, node }), fences)[0] ?? fences[0];
   if (fence === undefined) throw new FailedError(`${node} has no fence device`);
   return {
     place,

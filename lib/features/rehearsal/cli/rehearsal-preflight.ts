@@ -9,6 +9,7 @@ import { BlockedError } from '../../../util/errors.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import type { Invocation } from '../../../cli/command.ts';
 import { runDiagnosis } from '../../doctor/cli/diagnose.ts';
+import { nodeKey } from '../../../model/cluster/node-key.ts';
 
 /** Throws BlockedError if the other nodes would have no quorum without this one. Checked before the prompt. */
 export async function assertQuorumWithoutNode(
@@ -50,7 +51,7 @@ export async function predictRehearsalObstacle(
   const nodes = Object.entries(inventory.clusters[cluster]?.nodes ?? {});
   const tried = Object.fromEntries(
     nodes.map(([node, { fence }]) => [
-      `${cluster}/${node}`,
+      nodeKey({ cluster, node }),
       Object.fromEntries(fence.map((config) => [fenceFingerprint(config), facts.at])),
     ]),
   );

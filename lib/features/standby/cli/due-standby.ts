@@ -20,6 +20,7 @@ import { directoryFlags } from '../../../cli/directories.ts';
 import type { Session } from '../../../cli/session.ts';
 import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
 import { MINUTE_MS } from '../../../util/units.ts';
+import { nodeKey } from '../../../model/cluster/node-key.ts';
 
 /** A backup task triggers a poll for new backups. This finds those that arrive otherwise, such as by a sync job. */
 const POLL_INTERVAL_MS = 10 * MINUTE_MS;
@@ -146,7 +147,7 @@ async function hasBackupTask(
   places: readonly Target[],
   since: number | 'running',
 ): Promise<boolean> {
-  const distinct = new Map(places.map((place) => [`${place.cluster}/${place.node}`, place]));
+  const distinct = new Map(places.map((place) => [nodeKey(place), place]));
   const found = await Promise.all(
     [...distinct.values()].map(async ({ cluster, node }) => {
       const api = apis.get(cluster);

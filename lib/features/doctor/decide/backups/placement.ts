@@ -9,6 +9,7 @@ import { listed } from '../../../../util/text.ts';
 import { finding, type DoctorContext, type GuestContext } from '../context.ts';
 import type { DoctorFacts, DoctorFinding, Subject } from '../facts.ts';
 import { lossesWithNode } from '../predictions/node-failure.ts';
+import { nodeKey } from '../../../../model/cluster/node-key.ts';
 
 /** The guest's backup storages that remain if its node fails. An only storage is assessed by the prediction itself. */
 export function survivingStorages(
@@ -33,7 +34,9 @@ export function storageFailsWithNode(
   const views = facts.observation.clusters[cluster]?.storages ?? [];
   return (id) =>
     lost.some((loss) => loss.kind === 'storage' && loss.cluster === cluster && loss.name === id) ||
-    views.some((s) => s.storage === id && s.node === node && (!s.shared || s.host === `${cluster}/${node}`));
+    views.some(
+      (s) => s.storage === id && s.node === node && (!s.shared || s.host === nodeKey({ cluster, node })),
+    );
 }
 
 export function checkBackupPlacement(

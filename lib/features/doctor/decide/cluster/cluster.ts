@@ -9,6 +9,7 @@ import { powerOnAdvice, poweredOffTime } from '../../../../decide/nodes/switched
 import type { DoctorFinding, Subject } from '../facts.ts';
 import { groupByNode, finding, type ClusterContext, type DoctorContext } from '../context.ts';
 import { listed } from '../../../../util/text.ts';
+import { nodeKey } from '../../../../model/cluster/node-key.ts';
 
 /** From this offset on, comparing the ProxWarden host's time with timestamps in names and lists is unreliable. */
 const CLOCK_WARN_MS = 5_000;
@@ -157,9 +158,9 @@ function checkNodes(
     const about: Subject = { cluster: name, kind: 'node', name: node.name };
     if (!node.online) {
       const place = { cluster: name, node: node.name };
-      const seenAt = state.lastSeenOnline[`${name}/${node.name}`] ?? 0;
+      const seenAt = state.lastSeenOnline[nodeKey({ cluster: name, node: node.name })] ?? 0;
       return [
-        poweredOffTime(state, `${name}/${node.name}`, seenAt) === null
+        poweredOffTime(state, nodeKey({ cluster: name, node: node.name }), seenAt) === null
           ? finding(
               'node-offline',
               about,

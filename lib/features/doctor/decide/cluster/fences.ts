@@ -10,6 +10,7 @@ import { isArmed } from '../../../../decide/nodes/watchdog.ts';
 import { groupByNode, finding, type ClusterContext, type DoctorContext } from '../context.ts';
 import { listed } from '../../../../util/text.ts';
 import { addTo } from '../../../../util/lists.ts';
+import { nodeKey } from '../../../../model/cluster/node-key.ts';
 
 /** If a lower proof level is accepted, a failed node needs no fence. */
 const FENCE_LEVEL = 2;
@@ -59,7 +60,7 @@ function checkPowerStates(
     const reads = view?.fences.filter((f) => f.node === name && f.driver !== 'manual') ?? [];
     return reads.flatMap((read) => {
       // A suspect fence has a separate finding.
-      if (read.power === 'unknown' && !waitsForRehearsal(facts.state, `${cluster}/${name}`))
+      if (read.power === 'unknown' && !waitsForRehearsal(facts.state, nodeKey({ cluster, node: name })))
         return [
           finding(
             'fence-silent',
@@ -211,8 +212,8 @@ function checkUntestedFences(
     return [];
   const nodes = [...groupByNode(containers.filter((c) => c.isProtected)).keys()].filter(
     (node) =>
-      unverifiedFences(facts.state, `${name}/${node}`, config.nodes[node]?.fence ?? []).length > 0 &&
-      !waitsForRehearsal(facts.state, `${name}/${node}`),
+      unverifiedFences(facts.state, nodeKey({ cluster: name, node }), config.nodes[node]?.fence ?? [])
+        .length > 0 && !waitsForRehearsal(facts.state, nodeKey({ cluster: name, node })),
   );
   const [first] = nodes;
   if (first === undefined) return [];
@@ -236,12 +237,12 @@ function checkUntestedFences(
 /** Reports suspect fences, such as one that took another node down. Their “off” no longer proves anything. */
 function checkSuspectFences({ name, config }: ClusterContext, { facts }: DoctorContext): DoctorFinding[] {
   return Object.entries(config.nodes).flatMap(([node, { fence }]) =>
-    fence.some(switchesPower) && waitsForRehearsal(facts.state, `${name}/${node}`)
+    fence.some(switchesPower) && waitsForRehearsal(facts.state, nodeKey({ cluster: name, node }))
       ? [
           finding(
             'fence-untried',
             nodeSubject(name, node),
-            hasMisreported(facts.state, `${name}/${node}`)
+            hasMisreported(facts.state, nodeKey({ cluster: name, node }))
               ? 'the fence device reported power off while the node responded, and has not been tested since'
               : 'the fence device may control another machine, which went down within a minute of fencing; it has not been tested since',
             'run a rehearsal; until then, a failover from this node would wait for your confirmation:',

@@ -8,7 +8,7 @@ import type { DoctorFinding, Subject } from '../facts.ts';
 import type { NotVerified } from '../not-verified.ts';
 import { sharedDigest } from '../../../../inventory/digest.ts';
 import { unverifiedFences } from '../../../../decide/nodes/verified-fences.ts';
-import { fencesOf } from '../../../../model/cluster/node-key.ts';
+import { fencesOf, nodeKey } from '../../../../model/cluster/node-key.ts';
 import { copyCommands } from '../../../../inventory/copy-command.ts';
 
 /** A guest may be locked by its backup when its line is due. */
@@ -68,7 +68,7 @@ function checkOther(context: DoctorContext, other: Target, about: Subject): Doct
 
 /** Only the instance that would use a plug can test it. If the plugs are swapped, that instance powers itself off. */
 function checkPlug({ inventory, facts }: DoctorContext, other: Target, about: Subject): DoctorFinding[] {
-  const place = `${other.cluster}/${other.node}`;
+  const place = nodeKey(other);
   if (
     ownNode(inventory) === null ||
     unverifiedFences(facts.state, place, fencesOf(inventory, other)).length === 0

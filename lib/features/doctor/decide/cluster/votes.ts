@@ -12,6 +12,7 @@ import { deviceVotes, quorateWithout } from '../../../../decide/nodes/quorum-wit
 import { RESTART_QDEVICE, qdeviceRecipe } from './qdevice.ts';
 import { isHaStartRequested } from '../../../../decide/copies/ha-guard.ts';
 import { nodesWithArmedWatchdog } from '../../../../decide/nodes/watchdog.ts';
+import { nodeKey } from '../../../../model/cluster/node-key.ts';
 
 export function checkVotes(context: DoctorContext): DoctorFinding[] {
   return context.clusters.flatMap((cluster) => {
@@ -119,7 +120,7 @@ function checkUntestedFences(
   { facts }: DoctorContext,
   node: string,
 ): DoctorFinding[] {
-  const fences = unverifiedFences(facts.state, `${cluster}/${node}`, config.nodes[node]?.fence ?? []);
+  const fences = unverifiedFences(facts.state, nodeKey({ cluster, node }), config.nodes[node]?.fence ?? []);
   if (fences.length === 0) return [];
   return [
     finding(

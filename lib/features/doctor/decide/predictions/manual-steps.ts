@@ -12,6 +12,7 @@ import { ruleOf } from '../../../../model/gate-rules.ts';
 import { INTERNAL } from '../../../../model/internal.ts';
 import { shellWord } from '../../../../util/text.ts';
 import { HOUR_MS } from '../../../../util/units.ts';
+import { nodeKey } from '../../../../model/cluster/node-key.ts';
 
 export type ManualOutcome = Pick<
   Consequence,
@@ -54,7 +55,7 @@ export function findManualSteps(
     )
       request = { container: guest.name, mode: 'by-hand' };
     else if (failedGate === undefined) break;
-    else if (failedGate.confirms === `${cluster}/${node}` && !confirmed) {
+    else if (failedGate.confirms === nodeKey({ cluster, node }) && !confirmed) {
       confirmed = true;
       observation =
         withConfirmation({ inventory, observation, now: facts.at }, { cluster, node }) ?? observation;

@@ -8,6 +8,7 @@ import type { Consequence } from './consequence.ts';
 import type { DoctorFacts } from '../facts.ts';
 import { addTo } from '../../../../util/lists.ts';
 import { byRecoveryOrder } from '../../../../decide/target/boot-order.ts';
+import { nodeKey } from '../../../../model/cluster/node-key.ts';
 
 /**
  * Adds recovery times to the consequences of a node failure. All guests of a node are estimated together, since they
@@ -51,7 +52,7 @@ export function withRecoveryTimes(
       alone: consequence.twoCopies,
       noticedMs: manual ? 0 : detectionMs(guest, everyMs, usesStandby),
       everyMs,
-      target: `${target.cluster}/${target.node}`,
+      target: nodeKey(target),
       storage: `${from.cluster}/${takes?.backups ?? ''}`,
       way: estimate,
     });

@@ -24,6 +24,7 @@ import { addressesOnNode } from '../dependencies/addresses.ts';
 import { viewWithoutQuorum, viewWithoutNode } from './without-node.ts';
 import { withSimulatedWitness } from '../cluster/pair.ts';
 import { withViews } from '../../../../model/cluster/reading.ts';
+import { nodeKey } from '../../../../model/cluster/node-key.ts';
 
 export interface Simulation {
   readonly observation: Observation;
@@ -67,7 +68,7 @@ export function simulateNodeFailure(
   }
   observation = withoutLocalBackups(observation, facts.observation, cluster);
   // The runs that counted the failures got no response from the node either.
-  state.silent[`${cluster}/${node}`] = { since: facts.at - MIN_OFFLINE_MS, at: facts.at };
+  state.silent[nodeKey({ cluster, node })] = { since: facts.at - MIN_OFFLINE_MS, at: facts.at };
   return { observation, state };
 }
 
@@ -182,7 +183,8 @@ function withFailuresCounted(
 ): State {
   const state = structuredClone(facts.state);
   for (const { cluster, nodes } of Object.values(facts.observation.clusters))
-    for (const { name, online } of nodes) if (online) state.lastSeenOnline[`${cluster}/${name}`] = facts.at;
+    for (const { name, online } of nodes)
+      if (online) state.lastSeenOnline[nodeKey({ cluster, node: name })] = facts.at;
   // By then, a node that has just recovered has been responding for long enough.
   for (const entry of Object.values(state.returned ?? {})) entry.at = 0;
   for (const { guest, copies, verdict } of assess(inventory, facts.observation, facts.state)) {
@@ -203,7 +205,7 @@ function withFailuresCounted(
     record.current ??= current;
     const detail = detailOfCopy(facts.observation, current);
     if (detail !== undefined && !detail.onboot) {
-      const place = `${current.cluster}/${current.node}`;
+      const place = nodeKey(current);
       record.onbootOff[`${place}/${current.vmid}`] = detail.readAt;
       state.lastSeenOnline[place] = detail.readAt;
     }

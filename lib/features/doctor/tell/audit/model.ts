@@ -9,6 +9,7 @@ import { roleInView } from '../../../../model/copies/guest-role.ts';
 import type { Observation } from '../../../../model/cluster/observation.ts';
 import { blockReason, remedy } from '../consequences.ts';
 import { groupBy } from '../../../../util/lists.ts';
+import { nodeKey } from '../../../../model/cluster/node-key.ts';
 
 export interface AuditedGuest {
   readonly container: string;
@@ -70,14 +71,14 @@ export const OUTCOME_RANK = { 'stays-down': 0, 'by-hand': 1, automatic: 2 } as c
 
 /** Audits every online node. Nodes with guests that would stay down come first. */
 export function auditOf({ observation, consequences, findings, only, now }: AuditInput): NodeAudit[] {
-  const found = groupBy(consequences, ({ cluster, node }) => `${cluster}/${node}`);
+  const found = groupBy(consequences, nodeKey);
   // If a node failure costs quorum, its decisions contain neither the location nor the type of the copies.
   const vms = new Set(
     consequences.flatMap(({ container, decision }) => (decision.current?.type === 'qemu' ? [container] : [])),
   );
   const nodes = Object.values(observation.clusters).flatMap((view) =>
     view.nodes.flatMap(({ name, online }): NodeAudit[] => {
-      const all = found.get(`${view.cluster}/${name}`) ?? [];
+      const all = found.get(nodeKey({ cluster: view.cluster, node: name })) ?? [];
       const nodeFailures = all.filter(({ event }) => event === 'node-dies');
       const own = nodeFailures.filter(({ decision }) => !isGuestStoppedManually(decision.verdict));
       if (nodeFailures.length === 0 && (!online || only !== undefined)) return [];

@@ -5,6 +5,7 @@ import { formatDuration, formatSpan } from '../../../../util/units.ts';
 import { commandsOf, UNMEASURED } from '../consequences.ts';
 import { staysDown, type AuditedGuest, type NodeAudit } from './model.ts';
 import { groupBy } from '../../../../util/lists.ts';
+import { nodeKey } from '../../../../model/cluster/node-key.ts';
 
 /** Up to this many guests get one row each. With more, only problems are listed and the rest is counted. */
 const MAX_ROWS = 20;
@@ -19,7 +20,7 @@ export const OUTCOME_TEXT: Readonly<Record<AuditedGuest['outcome'], string>> = {
 
 /** The node's name: `pve1`, or `home/pve1` if there are several clusters. */
 export function nodeName({ cluster, node }: NodeAudit, audit: readonly NodeAudit[]): string {
-  return new Set(audit.map((nodeAudit) => nodeAudit.cluster)).size > 1 ? `${cluster}/${node}` : node;
+  return new Set(audit.map((nodeAudit) => nodeAudit.cluster)).size > 1 ? nodeKey({ cluster, node }) : node;
 }
 
 /** Summarizes the outcomes: how many guests recover automatically, need an operator, or stay down. */

@@ -17,6 +17,7 @@ import { withRootClient, updateClusterPrivileges, storagesUsedIn } from './acces
 import { lacksPrivileges } from '../../install/privileges/plan.ts';
 import { nextInventoryFile, writeInventoryFile } from './inventory-file.ts';
 import type { InitContext, InitResult } from './types.ts';
+import { nodeKey } from '../../../../model/cluster/node-key.ts';
 
 /** The inventory's cluster to which one of these endpoints belongs; null: there is none. */
 export function findClusterByEndpoint(
@@ -119,7 +120,7 @@ function partnersOf(cluster: string, { guests }: Inventory): string[] {
   const targets = Object.values(guests)
     .filter((guest) => guest.cluster === cluster || guest.nodes.some((target) => target.cluster === cluster))
     .flatMap(({ nodes }) => nodes.filter((target) => target.cluster !== cluster));
-  return [...new Set(targets.map((target) => `${target.cluster}/${target.node}`))];
+  return [...new Set(targets.map(nodeKey))];
 }
 
 /** Null: ProxWarden has not run here yet. */

@@ -28,6 +28,7 @@ import { selectStorage } from './backups/storage.ts';
 import { initTwoNodes } from './pair/two-nodes.ts';
 import type { InitContext, InitFlags, InitResult } from './types.ts';
 import { withRemoteStorages } from '../../inventory/edit-nodes.ts';
+import { nodeKey } from '../../../../model/cluster/node-key.ts';
 
 /** For non-interactive runs. Throws an InputError that lists all missing flags. */
 function requireFlags(flags: InitFlags): void {
@@ -118,7 +119,7 @@ async function initCluster(
       backupStorage,
       restoreStorage,
       taken: Object.keys(existing?.guests ?? {}),
-      others: others.map((node) => `${node.cluster.name}/${node.node}`),
+      others: others.map((node) => nodeKey({ cluster: node.cluster.name, node: node.node })),
     });
     const asRoot = login.token === null ? (work: (root: PveApi) => Promise<void>) => work(api) : null;
     const guests = draft.containers.filter(({ mode }) => mode !== 'off');

@@ -25,6 +25,7 @@ import { planTokens } from '../access/privileges.ts';
 import type { ObtainedToken } from '../access/token.ts';
 import type { InitContext, InitResult } from '../types.ts';
 import { askOrDecline } from '../ask.ts';
+import { nodeKey } from '../../../../../model/cluster/node-key.ts';
 
 interface Connection {
   readonly cluster: string;
@@ -194,7 +195,7 @@ async function setUp(
           ...Object.keys(existing?.guests ?? {}),
           ...results.flatMap((result) => result.draft.containers.map(({ name }) => name)),
         ],
-        others: other.surveyed.nodes.map(({ name }) => `${other.cluster}/${name}`),
+        others: other.surveyed.nodes.map(({ name }) => nodeKey({ cluster: other.cluster, node: name })),
       },
     );
     const guests = draft.containers.filter(({ mode }) => mode !== 'off');
